@@ -17,9 +17,9 @@ COPY . /tmp/hnswc
 RUN apt-get update && \
 	apt-get install -y --no-install-recommends make gcc libc6-dev "postgresql-server-dev-${PG_MAJOR}" && \
 	make -C /tmp/hnswc clean && \
-	make -C /tmp/hnswc -j"$(nproc)" with_llvm=no && \
-	make -C /tmp/hnswc with_llvm=no DESTDIR=/own install && \
-	make -C /tmp/hnswc with_llvm=no DESTDIR=/vector install-vector && \
+	make -C /tmp/hnswc -j"$(nproc)" && \
+	make -C /tmp/hnswc DESTDIR=/own install && \
+	make -C /tmp/hnswc DESTDIR=/vector install-vector && \
 	for name in own vector; do \
 		mkdir -p "/extension-$name/share" && \
 		cp -r "/$name/usr/lib/postgresql/${PG_MAJOR}/lib" "/extension-$name/" && \

@@ -19,8 +19,7 @@
 #   make deb                 builds Debian packages in dist/
 #   make dist                builds the archive for PGXN in dist/
 #
-# PG_CONFIG=... chooses the server, WERROR=1 treats warnings as errors, and with_llvm=no does not
-# build the JIT compiler's bitcode. See also CONTRIBUTING.md.
+# PG_CONFIG=... chooses the server, and WERROR=1 treats warnings as errors. See CONTRIBUTING.md.
 
 EXTENSION = hnswc
 EXTVERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" hnswc.control)
@@ -74,6 +73,9 @@ PROVE_TESTS ?= $(sort $(wildcard test/t/*.pl))
 # With enable_seqscan = off, each query would be compiled for almost a second.
 installcheck: export PGOPTIONS += -c jit=off
 
+# No bitcode for the JIT compiler: inlined code could not call the functions that the library hides.
+override with_llvm = no
+
 PG_CONFIG ?= pg_config
 PGXS := $(shell $(PG_CONFIG) --pgxs 2>/dev/null)
 ifneq ($(wildcard $(PGXS)),)
@@ -108,7 +110,6 @@ sql/built/vector.control: hnswc.control Makefile
 # PGXS does not track headers, so the compiler writes the dependencies to .d files.
 -include $(OBJS:.o=.d)
 $(OBJS) src/library_pgvector.o src/alias/vector.o: Makefile
-$(OBJS:.o=.bc): $(wildcard src/*.h src/*/*.h src/*/*/*.h)
 
 # The extension "vector", for clients and dumps that create it. This never overwrites
 # pgvector's files. $(call vector_files,-l) prints ours, and $(call vector_files,-L) all others.
@@ -133,7 +134,7 @@ uninstall-vector:
 		[ -z "$$files" ] || { echo rm -f $$files; rm -f $$files; }
 
 # The extension hnswc_pgvector, which indexes pgvector's types. Its library differs in one object
-# file. It gets no bitcode, because inlined code could not call the functions that it hides.
+# file.
 BESIDE_OBJS = $(OBJS:src/library_hnswc.o=src/library_pgvector.o)
 BESIDE_LIBRARY = hnswc_pgvector$(DLSUFFIX)
 BESIDE_PARTS = $(patsubst %,sql/%.sql,hnsw key_columns ivfflat max_sim mmr index_functions)
@@ -177,6 +178,12 @@ uninstall-rest:
 	rm -f '$(extension_dir)'/hnswc--*.sql '$(migrate_dir)'/*.sql
 	rm -f '$(extension_dir)'/hnswc_pgvector[.-]* '$(DESTDIR)$(pkglibdir)/$(BESIDE_LIBRARY)'
 	-rmdir '$(migrate_dir)' 2>/dev/null || true
+
+# The JIT compiler would use the bitcode of an earlier installation in place of this library.
+.PHONY: uninstall-bitcode
+install uninstall: uninstall-bitcode
+uninstall-bitcode:
+	$(call uninstall_llvm_module,$(MODULE_big))
 
 # Debian packages and the archive for PGXN, in dist/.
 .PHONY: deb dist

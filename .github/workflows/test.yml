@@ -27,7 +27,7 @@ jobs:
           - runner: ubuntu-24.04-arm
             command: make test
           - runner: ubuntu-24.04
-            command: make test-versions ARGS='18 release installcheck pinned pgvector'
+            command: make test-versions ARGS='18 release installcheck pinned pgvector minor'
     uses: ./.github/workflows/debian.yml
     with:
       runner: ${{ matrix.runner }}
@@ -63,7 +63,7 @@ jobs:
       matrix:
         runner: [ubuntu-24.04]
         command:
-          - test/run neon avx512 && make test-long
+          - test/run neon avx512 minor && make test-long
           - make test-versions ARGS='15 16'
           - make test-versions ARGS='17 19'
           - make test-versions ARGS='18 sanitizers'

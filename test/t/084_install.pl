@@ -1,7 +1,8 @@
 # CREATE EXTENSION: under both names, only by superusers, and in a schema where other users
-# have created objects.
+# have created objects. Also that make install leaves no bitcode.
 use strict;
 use warnings;
+use File::Path qw(make_path);
 use FindBin;
 use lib $FindBin::RealBin;
 use HnswTest;
@@ -92,5 +93,19 @@ if ($has_alias)
 		"40\n[1]", 'the library "vector" can be preloaded');
 }
 $node->stop;
+
+# If the JIT compiler inlines our bitcode, the session ends, because the library hides its symbols.
+foreach my $target (qw(install uninstall))
+{
+	my $pg_config = $ENV{PG_CONFIG} // 'pg_config';
+	my $there = PostgreSQL::Test::Utils::tempdir();
+	my $bitcode = $there . (run_command([ $pg_config, '--pkglibdir' ]))[0] . '/bitcode';
+	my @make = ('make', '-C', "$FindBin::RealBin/../..", "PG_CONFIG=$pg_config", "DESTDIR=$there");
+	make_path("$bitcode/hnswc/src");
+	append_to_file("$bitcode/$_.bc", '') foreach qw(hnswc/src/hnswc hnswc.index other.index);
+	command_ok([ @make, $target ], "make $target");
+	is((run_command([ 'find', $there, '-name', '*.bc' ]))[0],
+		"$bitcode/other.index.bc", "make $target leaves only the bitcode of other modules");
+}
 
 done_testing();

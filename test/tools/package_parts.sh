@@ -7,7 +7,7 @@ tree() {
 	cp -r /src /tmp/tree
 	cd /tmp/tree
 	rm -rf dist sql/built
-	find . \( -name "*.o" -o -name "*.bc" -o -name "*.so" \) -delete
+	find . \( -name "*.o" -o -name "*.so" \) -delete
 }
 cluster() { pg_createcluster "$1" "$2" -- -A trust >/dev/null; pg_ctlcluster "$1" "$2" start; }
 sql() { runuser -u postgres -- psql -qXAt -v ON_ERROR_STOP=1 --cluster "$cluster" "$@"; }
@@ -201,7 +201,7 @@ test_docker() {
 		-c "ALTER SYSTEM SET dynamic_library_path = '\$libdir:/extensions/hnswc/lib'" \
 			-c "SELECT pg_reload_conf()"
 	# these files would hide pgvector's
-	[ -z "$(find /extensions -name 'vector[.-]*' -not -path '*/bitcode/*')" ]
+	[ -z "$(find /extensions -name 'vector[.-]*')" ]
 	sql -d postgres -c "CREATE DATABASE own"
 	sql -d own -c "CREATE EXTENSION hnswc" -c "$data"
 	by_index own
