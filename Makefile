@@ -32,7 +32,8 @@ PARTS = $(patsubst %,sql/%.sql,preamble vector halfvec sparsevec int8vec bit hns
 	ivfflat inverted bm25 max_sim mmr index_functions unused_support)
 DATA_built = sql/built/hnswc--$(EXTVERSION).sql
 # The update scripts, which never change after their release. Those of the other names follow.
-DATA = $(wildcard sql/hnswc--*--*.sql)
+# The first one is not installed, because it needs C functions that only 0.5.0 had.
+DATA = $(filter-out %--0.4.0--0.5.0.sql,$(wildcard sql/hnswc--*--*.sql))
 
 # The extension "vector" has the same objects. Its version is pgvector's 0.8, followed by that of
 # hnswc: 0.8.10000 is 1.0.0.

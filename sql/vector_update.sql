@@ -11,7 +11,7 @@ BEGIN
 	IF EXISTS (SELECT FROM pg_catalog.pg_proc
 		WHERE probin = 'MODULE_PATHNAME'::pg_catalog.text AND prosrc = 'hnsw_stats'::pg_catalog.text)
 	THEN
-include sql/hnswc--0.4.0--0.5.0.sql
+include sql/hnswc--0.4.0--0.6.0.sql
 	END IF;
 	IF EXISTS (SELECT FROM pg_catalog.pg_proc
 		WHERE probin = 'MODULE_PATHNAME'::pg_catalog.text AND prosrc = 'hnswc_summary'::pg_catalog.text)

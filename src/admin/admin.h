@@ -131,11 +131,6 @@ typedef struct IndexStats
 
 /* Advises a REINDEX. `reason` is a sentence. Call it once for each reason. */
 extern void stats_advise_reindex(IndexStats *stats, const char *reason);
-/*
- * Adds the columns of hnswc_stats() without waiting for a lock. Returns false if the relation is
- * not an index of ours on this table, or if the user may not see it.
- */
-extern bool stats_add_without_waiting(ResultRow *row, Oid oid, Oid table);
 
 /* Fraction of free space above which a REINDEX is advised, to reclaim it. */
 #define REINDEX_FREE 0.5
@@ -165,12 +160,6 @@ extern void prewarm_with_priority(Relation index, BlockNumber block);
 
 /* Installs the hook. Called once, when the library is loaded. Does nothing before PostgreSQL 18. */
 extern void admin_explain_init(void);
-
-/* recall.c */
-
-/* The SQL functions hnswc_recall(index, k, sample, ...) and hnswc_calibrate(index, sample, k). */
-extern PGDLLEXPORT Datum hnswc_recall_sample(PG_FUNCTION_ARGS);
-extern PGDLLEXPORT Datum hnswc_calibrate_sample(PG_FUNCTION_ARGS);
 
 /* recall_sample.c */
 

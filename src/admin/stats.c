@@ -276,8 +276,12 @@ unreadable_advice(Relation index)
 	return NULL;
 }
 
-bool
-stats_add_without_waiting(ResultRow *row, Oid oid, Oid table)
+/*
+ * Adds the columns of hnswc_stats() without waiting for a lock. Returns false if the relation is
+ * not an index of ours on this table, or if the user may not see it.
+ */
+static bool
+add_without_waiting(ResultRow *row, Oid oid, Oid table)
 {
 	const char *method = own_method(oid);
 	IndexStats stats = {.advice = "The index or its table is locked. Try again later."};
@@ -332,7 +336,7 @@ hnswc_indexes(PG_FUNCTION_ARGS)
 		CHECK_FOR_INTERRUPTS();
 		row_add(&row, ObjectIdGetDatum(index));
 		row_add(&row, ObjectIdGetDatum(table));
-		if (stats_add_without_waiting(&row, index, table))
+		if (add_without_waiting(&row, index, table))
 			row_store(&row, result);
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(row_cxt);

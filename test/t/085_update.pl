@@ -1,6 +1,6 @@
-# ALTER EXTENSION UPDATE from the declarations of 0.4.0, 0.5.0, 1.0.0 and 1.1.0, under each name of
-# the extension. Those of 0.6.0 are the same as those of 1.0.0.
-# test/tools/update tests the same with these releases' own libraries and files.
+# ALTER EXTENSION UPDATE from the declarations of each earlier release, under each name of the
+# extension. Those of 0.6.0 are the same as those of 1.0.0.
+# test/tools/update tests the same with these releases' own libraries and files, and pg_upgrade.
 use strict;
 use warnings;
 use FindBin;
@@ -29,13 +29,14 @@ sub objects
 	return [ split /\x01/, $objects ];
 }
 
-# Returns a script that turns a new extension into one that release 0.4.0, 1.0.0 or 1.1.0 has
-# created with this version number. hnswc_pgvector has got no objects since 1.0.0.
+# Returns a script that turns a new extension into one that an earlier release has created with this
+# version number. hnswc_pgvector has got no objects since 1.0.0, and 1.2.0 has the current ones.
 sub old_release
 {
 	my ($release, $name, $version) = @_;
 	my $library = $name eq 'vector' ? 'hnswc' : $name;
-	my @steps = grep { $_ ge $release } beside_pgvector() ? () : qw(1.1.0 1.0.0), '0.4.0';
+	my @steps = grep { $_ ge $release } beside_pgvector() ? () : qw(1.1.0 1.0.0);
+	push @steps, $release if $release lt '0.6.0';
 	return
 		  "\\set extension $name\n\\set library '\$libdir/$library'\n"
 		. join('', map { slurp_file("$root/test/include/release_$_.sql") } @steps)
@@ -86,10 +87,6 @@ while (my ($number, $case) = each @cases)
 	make_old($name, $version);
 
 	like(
-		errors("SELECT * FROM hnsw_$_"),
-		qr/HINT:  Run $update, and then call hnswc_${\s{\(.*}{}r}\(\)/,
-		"@$case: hnsw_$_ asks for the update") foreach @calls;
-	like(
 		errors("BEGIN; CREATE VIEW old AS SELECT nodes FROM hnsw_last_scan(); $update"),
 		qr/view .*old depends on function .*hnsw_last_scan/,
 		"@$case: the update does not drop a view");
@@ -103,20 +100,8 @@ while (my ($number, $case) = each @cases)
 	is(sql('SELECT index, index_rows FROM hnswc_indexes()'), 't_idx|300', "@$case: all indexes");
 	is(scalar(grep { /"relkind"/ } @$wanted), 0, "@$case: no relation could stop schema tools");
 
-	# The released update script gives the objects of 0.5.0. Only "vector" cannot stop after it.
-	my $own_name = $name eq 'vector' ? 'hnswc' : $name;
-	my $rename = "UPDATE pg_extension SET extname = '%s', extversion = '%s' WHERE extname = '%s';";
-	make_old($name, $version);
 	$version =~ tr/4/5/;
-	sql(      sprintf($rename, $own_name, '0.4.0', $name)
-			. "ALTER EXTENSION $own_name UPDATE TO '0.5.0';"
-			. sprintf($rename, $name, $version, $own_name));
-	like(
-		errors("SELECT hnswc_$_('t_idx', queries => text 'TABLE t')"),
-		qr/no longer accepts SQL text.*HINT:  Run $update/s,
-		"$name $version: hnswc_$_() refuses SQL text") foreach qw(recall calibrate);
-	is(errors(join '', map { "SELECT * FROM hnswc_$_;" } @calls), '', "$name $version: all else");
-	is(sql('SELECT index_rows FROM hnswc_indexes'), 300, "$name $version: the view works");
+	sql(old_release('0.5.0', $name, $version));
 	like(
 		errors("BEGIN; CREATE VIEW old AS TABLE hnswc_indexes; $update"),
 		qr/view .*old depends on view .*hnswc_indexes/,
@@ -215,6 +200,25 @@ foreach my $case ([ $cases[0][0], '1.1.0' ], @cases > 1 ? [qw(vector 0.8.10100)]
 	is(sql($create_words . $search_words), "17\nwords", "@$case: the new search works beside it");
 }
 
+# The update from 1.2.0 keeps users' views and the indexes of each type.
+foreach my $case ([ $cases[0][0], '1.2.0' ], @cases > 1 ? [qw(vector 0.8.10200)] : ())
+{
+	my ($name, $version) = @$case;
+	my $update = "ALTER EXTENSION $name UPDATE";
+	my $files = q{SELECT index, pg_relation_filenode(index), c.index_rows
+		FROM hnswc_indexes(), hnswc_check(index, true) c ORDER BY 1};
+	create($name, "from_1_2_$name");
+	my $wanted = objects($name);
+	sql(old_release('1.2.0', @$case));
+	sql($create_inverted . $create_recipe . $create_words) if !beside_pgvector();
+	my $before = sql("CREATE VIEW files AS $files; TABLE files");
+	is(errors("BEGIN; $update; PREPARE TRANSACTION 'update'; COMMIT PREPARED 'update'"),
+		'', "@$case: it can be prepared");
+	is_deeply(objects($name), $wanted, "@$case: it gives the objects of a new installation");
+	like($before, qr/^t_idx\|\d+\|300$/m, "@$case: the view has listed the indexes");
+	is(sql('TABLE files'), $before, "@$case: they have the same files and rows");
+}
+
 # The update runs as superuser, in a schema where other users may have created objects.
 foreach my $case (@cases[ 0, $#cases || () ])
 {
@@ -235,7 +239,7 @@ my $views = join '', map { "CREATE VIEW view_$_ AS SELECT * FROM $sources[$_];" 
 # A version number of "vector" may also stand for the current objects.
 if ($has_alias)
 {
-	cmp_ok(scalar @vector_numbers, '>=', 21, 'the other numbers were found');
+	cmp_ok(scalar @vector_numbers, '>=', 23, 'the other numbers were found');
 	create('vector', 'current');
 	sql(qq{$create_inverted $create_recipe $create_words $views
 		REVOKE ALL ON FUNCTION hnswc_stats FROM PUBLIC;
@@ -243,7 +247,7 @@ if ($has_alias)
 			RETURN hnswc_prewarm(\$1, \$2)});
 	my $before = objects('vector');
 	sql("ALTER EXTENSION vector UPDATE TO '$_'; ALTER EXTENSION vector UPDATE")
-		foreach qw(0.8.0 0.8.400 0.8.500 0.8.600 0.8.10000 0.8.10100 1.0.0 1.0.600);
+		foreach qw(0.8.0 0.8.400 0.8.500 0.8.600 0.8.10000 0.8.10100 0.8.10200 1.0.0 1.0.600);
 	is_deeply(objects('vector'), $before, 'an update keeps current objects and their privileges');
 	is(sql($search_inverted), $found_inverted, 'it keeps inverted indexes');
 	is(sql($search_words), "17\nwords", 'also those with BM25');
