@@ -12,7 +12,7 @@
 
 #include "parse_float.h"
 
-/* Maximum nesting of enclosures, quotes and wrappers. "array([[np.float32(1)]])" in quotes has 5. */
+/* Maximum nesting of enclosures, quotes and wrappers. "array([[np.float32(1)]])" has 4. */
 #define MAX_DEPTH 16
 
 /* Characters of a spreadsheet's cell. Without an enclosure, only this length shows a truncation. */
