@@ -1,5 +1,7 @@
 -- Run this on the parent, which applications connect to: it creates the partitioned table, and a foreign server and a partition for
 -- each shard. :shards is the number of shards, and :base the directory of the servers' sockets.
+\set ON_ERROR_STOP on
+BEGIN;
 CREATE EXTENSION hnswc;
 CREATE EXTENSION postgres_fdw;
 -- otherwise the first query of a session may be planned without hnswc
@@ -18,3 +20,4 @@ SELECT format($partition$
 CREATE FOREIGN TABLE items_%1$s PARTITION OF items FOR VALUES WITH (MODULUS %2$s, REMAINDER %3$s)
 	SERVER shard%1$s OPTIONS (table_name 'items');
 $partition$, i, :shards, i - 1) FROM generate_series(1, :shards) i \gexec
+COMMIT;
