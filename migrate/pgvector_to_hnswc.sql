@@ -1,4 +1,5 @@
--- Changes a database from pgvector 0.8 or 1.0 to hnswc. Tables stay as they are, and indexes on vectors are rebuilt.
+-- Changes a database from pgvector 0.8 or 1.0 to hnswc. Tables stay as they are. Vector indexes are rebuilt, and so are other
+-- indexes that may hold results of pgvector's functions, because hnswc's functions round differently.
 --
 --   psql -X -d DATABASE -f pgvector_to_hnswc.sql                    changes it, in one transaction
 --   psql -X -d DATABASE -v dry_run=1 -f pgvector_to_hnswc.sql       only prints what it would do
@@ -362,7 +363,92 @@ BEGIN
 	RAISE NOTICE 'new name and version of extension "vector": % %', current_setting('hnswc_migration.name'), version;
 END $$;
 
--- 6. Rebuild the indexes.
+-- 6. Find the indexes, constraints and partition keys that may compute other values than before.
+
+-- PostgreSQL does not record what a function with a string body calls, so every function that is
+-- not written in C counts. pgvector's B-tree operator classes do not: they only compare elements.
+CREATE TEMP TABLE affected ON COMMIT DROP AS
+	WITH functions AS (
+		SELECT old AS oid FROM matched WHERE classid = 'pg_proc'::regclass AND old IS NOT NULL
+		UNION
+		SELECT p.oid FROM pg_proc p JOIN pg_language l ON l.oid = prolang
+		WHERE lanname NOT IN ('c', 'internal') AND pronamespace <> 'pg_catalog'::regnamespace),
+	changed (refclassid, refobjid) AS (
+		SELECT 'pg_proc'::regclass, oid FROM functions
+		UNION SELECT 'pg_operator'::regclass, oid FROM pg_operator WHERE oprcode IN (TABLE functions)
+		UNION SELECT 'pg_type'::regclass, oid FROM pg_type WHERE typinput IN (TABLE functions)
+		UNION SELECT 'pg_opclass'::regclass, c.oid
+			FROM pg_opclass c JOIN pg_amproc ON amprocfamily = opcfamily
+			WHERE amproc IN (TABLE functions) AND NOT EXISTS (
+				SELECT FROM matched WHERE classid = 'pg_opclass'::regclass AND old = c.oid))
+	SELECT DISTINCT classid, objid FROM pg_depend JOIN changed USING (refclassid, refobjid)
+	WHERE objsubid = 0;
+
+-- Functions with a string body may rely on the usual search_path.
+SELECT set_config('hnswc_migration.search_path', concat_ws(', ', nullif(reset_val, ''),
+		(SELECT DISTINCT quote_ident(schema) FROM member WHERE extname = 'vector')), true)
+	FROM pg_settings WHERE name = 'search_path' \g /dev/null
+
+-- 7. Check that all rows still satisfy these constraints, and are still in the right partition.
+
+-- Raises check_violation if a row of a table, or a value of a domain, does not satisfy a condition.
+CREATE FUNCTION pg_temp.validate(target text, condition text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	command text := format('ALTER %s VALIDATE CONSTRAINT hnswc_migration', target);
+BEGIN
+	EXECUTE format('ALTER %s ADD CONSTRAINT hnswc_migration CHECK (%s) %s NOT VALID', target,
+		condition, CASE WHEN target LIKE 'TABLE %' THEN 'NO INHERIT' END);
+	PERFORM set_config('search_path', current_setting('hnswc_migration.search_path'), true);
+	EXECUTE command;
+END $$;
+
+DO $$
+DECLARE
+	rule record;
+	names text;
+BEGIN
+	FOR rule IN
+		SELECT format('constraint %I of %s', conname, o.name) AS name, o.owner, o.type || o.name AS target,
+			pg_get_expr(conbin, conrelid) AS condition
+		FROM affected JOIN pg_constraint c ON classid = 'pg_constraint'::regclass AND c.oid = objid,
+			LATERAL (
+				SELECT 'TABLE ', oid::regclass::text, relowner FROM pg_class
+				WHERE oid = conrelid AND relkind = 'r' AND relpersistence <> 't'
+				UNION ALL
+				SELECT 'DOMAIN ', oid::regtype::text, typowner FROM pg_type WHERE oid = contypid
+			) o (type, name, owner)
+		WHERE contype = 'c' AND convalidated
+		UNION
+		SELECT format('bounds of partition %s', relid), relowner, format('TABLE %s', relid),
+			pg_get_partition_constraintdef(relid)
+		FROM affected JOIN pg_partitioned_table ON classid = 'pg_class'::regclass AND partrelid = objid,
+			pg_partition_tree(partrelid) JOIN pg_class c ON c.oid = relid
+		WHERE relkind = 'r' AND relpersistence <> 't'
+		ORDER BY name
+	LOOP
+		CONTINUE WHEN rule.condition IS NULL; -- a default partition without siblings
+		RAISE NOTICE 'to be checked: %', rule.name;
+		-- The condition may call its owner's code. It runs as the owner, and is always rolled back.
+		BEGIN
+			ALTER FUNCTION pg_temp.validate SECURITY DEFINER;
+			EXECUTE format('ALTER FUNCTION pg_temp.validate OWNER TO %s', rule.owner::regrole);
+			PERFORM pg_temp.validate(rule.target, rule.condition);
+			RAISE SQLSTATE 'HC000';
+		EXCEPTION
+			WHEN SQLSTATE 'HC000' THEN NULL;
+			WHEN check_violation THEN names := concat_ws(', ', names, rule.name);
+			WHEN feature_not_supported THEN -- a domain in an array or a composite type
+				RAISE WARNING 'could not check %: %', rule.name, SQLERRM;
+		END;
+	END LOOP;
+	IF names IS NOT NULL THEN
+		RAISE EXCEPTION 'with hnswc''s functions, some rows would violate: %', names
+			USING DETAIL = 'hnswc and pgvector round differently.',
+				HINT = 'Give the constraint a tolerance.  Partition by a stored column instead of an expression.';
+	END IF;
+END $$;
+
+-- 8. Rebuild the indexes.
 
 DO $$
 DECLARE
@@ -375,12 +461,19 @@ BEGIN
 		RAISE EXCEPTION 'operator classes were not converted correctly: %', names;
 	END IF;
 
-	FOR i IN SELECT c.oid::regclass AS name, pg_size_pretty(pg_relation_size(c.oid)) AS size
-		FROM pg_class c JOIN pg_am a ON a.oid = c.relam WHERE amname IN ('hnsw', 'ivfflat') AND c.relkind = 'i' AND c.relpersistence <> 't' ORDER BY c.oid
+	-- Vector indexes come last: they take longest, and a unique index may fail.
+	FOR i IN SELECT c.oid::regclass AS name, pg_size_pretty(pg_relation_size(c.oid)) AS size,
+			format('REINDEX INDEX %s', c.oid::regclass) AS command
+		FROM pg_class c JOIN pg_am a ON a.oid = c.relam JOIN pg_index ON indexrelid = c.oid
+		WHERE c.relkind = 'i' AND c.relpersistence <> 't' AND indisvalid AND (amname IN ('hnsw', 'ivfflat')
+			OR c.oid IN (SELECT objid FROM affected WHERE classid = 'pg_class'::regclass))
+		ORDER BY amname IN ('hnsw', 'ivfflat'), c.oid
 	LOOP
 		RAISE NOTICE 'index to be rebuilt: % (size: %)', i.name, i.size;
 		IF NOT current_setting('hnswc_migration.dry_run')::bool THEN
-			EXECUTE format('REINDEX INDEX %s', i.name);
+			PERFORM set_config('search_path', current_setting('hnswc_migration.search_path'), true);
+			EXECUTE i.command;
+			SET LOCAL search_path = pg_catalog, pg_temp;
 		END IF;
 	END LOOP;
 END $$;

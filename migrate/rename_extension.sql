@@ -10,8 +10,7 @@
 \set QUIET 1
 \if :{?name}
 \else
-	\echo 'Set the new name of the extension: psql -v name=vector, or -v name=hnswc.'
-	\quit
+	DO $$ BEGIN RAISE 'set the new name of the extension: psql -v name=vector, or -v name=hnswc'; END $$;
 \endif
 
 BEGIN;

@@ -438,6 +438,96 @@ is( $node->safe_psql(
 $node->safe_psql('q', qq{SET search_path = "Ext.1 x"; $create_inverted});
 inverted_indexes_work('q', '"Ext.1 x"', 'in another schema');
 
+# Whatever stores results of the replaced functions. Here the old L2 distance is squared.
+standin_database('stored', 'public', '0.8.1');
+$node->safe_psql(
+	'stored', qq{
+	CREATE OR REPLACE FUNCTION l2_distance(vector, vector) RETURNS float8
+		AS '$libraries/types/vector', 'vector_l2_squared_distance'
+		LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE;
+	CREATE EXTENSION amcheck;
+	CREATE ROLE tenant; GRANT CREATE ON SCHEMA public TO tenant;} . q{
+	CREATE FUNCTION atomic(v vector) RETURNS float8 IMMUTABLE
+		BEGIN ATOMIC SELECT v <-> '[0]'; END;
+	CREATE FUNCTION string(a real[]) RETURNS float8 IMMUTABLE LANGUAGE sql
+		AS $$ SELECT public.atomic(a::public.vector) $$;
+	CREATE FUNCTION nested(a real[]) RETURNS float8 IMMUTABLE RETURN string(a);
+	CREATE OPERATOR @@@ (RIGHTARG = real[], FUNCTION = nested);
+	CREATE FUNCTION compare(a real[], b real[]) RETURNS int IMMUTABLE
+		RETURN btfloat8cmp(abs(nested(a) - 9), abs(nested(b) - 9));
+	CREATE OPERATOR CLASS own_ops FOR TYPE real[] USING btree AS FUNCTION 1 compare;
+
+	CREATE TABLE t (id int PRIMARY KEY, v vector(1), a real[],
+		CONSTRAINT by_exclusion EXCLUDE ((v <-> '[0]') WITH =), CHECK (v <-> '[0]' > 0));
+	INSERT INTO t SELECT i, ARRAY[i], ARRAY[i] FROM generate_series(1, 20) i;
+	CREATE INDEX by_function ON t (l2_distance(v, '[0]'));
+	CREATE UNIQUE INDEX by_operator ON t ((v <-> '[0]'));
+	CREATE INDEX by_predicate ON t (id) WHERE v <-> '[0]' < 10;
+	CREATE INDEX by_atomic_body ON t (atomic(v));
+	CREATE INDEX by_string_body ON t (string(a));
+	CREATE INDEX by_nested_call ON t (nested(a));
+	CREATE INDEX by_own_operator ON t ((@@@ a));
+	CREATE INDEX by_own_class ON t (a own_ops);
+	CREATE INDEX unrelated ON t (abs(id)) WHERE v IS NOT NULL;
+	CREATE MATERIALIZED VIEW copy AS TABLE t;
+	CREATE INDEX by_view ON copy ((v <-> '[0]'));
+
+	CREATE TABLE parts (LIKE t) PARTITION BY RANGE ((v <-> '[0]'));
+	CREATE TABLE parts_low PARTITION OF parts FOR VALUES FROM (0) TO (10) PARTITION BY LIST (id);
+	CREATE TABLE parts_leaf PARTITION OF parts_low DEFAULT;
+	CREATE TABLE parts_high PARTITION OF parts DEFAULT;
+	CREATE INDEX ON parts ((v <-> '[0]'));
+	ALTER INDEX parts_leaf_expr_idx RENAME TO by_partition;
+	INSERT INTO parts TABLE t;
+
+	CREATE DOMAIN far AS vector CHECK (VALUE <-> '[0]' > 3);
+	CREATE DOMAIN element AS vector CHECK (vector_dims(VALUE) = 1);
+	CREATE TABLE arrays (a element[]);
+	SET ROLE tenant;
+	CREATE FUNCTION unqualified(v vector) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+		ASSERT current_user = 'tenant';
+		RETURN v <-> '[0]' > 3;
+	END $$;
+	CREATE TABLE checked (d far, v vector CHECK (unqualified(v)));
+	ALTER TABLE checked ENABLE ROW LEVEL SECURITY;
+	INSERT INTO checked VALUES ('[2]', '[2]'), ('[5]', '[5]');
+	ALTER TABLE checked FORCE ROW LEVEL SECURITY});
+# Since PostgreSQL 17, index expressions cannot rely on search_path.
+my $has_usual_path = $node->safe_psql('stored', 'SHOW server_version_num') < 170000;
+$node->safe_psql('stored', 'SET ROLE tenant; CREATE INDEX needs_path ON checked (unqualified(v))')
+	if $has_usual_path;
+
+my $violated = join ', ', 'bounds of partition public.parts_high',
+	'constraint checked_v_check of public.checked', 'constraint far_check of public.far';
+refused(
+	"rows that would violate constraints, dry_run=$_", 'stored',
+	qr/would violate: \Q$violated\E\n/, '-v',
+	"dry_run=$_") foreach 0, 1;
+$node->safe_psql(
+	'stored', q{DELETE FROM checked WHERE v = '[2]'; DELETE FROM parts WHERE id BETWEEN 4 AND 9;
+	CREATE UNIQUE INDEX collides ON t (floor((v <-> '[0]') / 2)); VACUUM ANALYZE});
+refused(
+	'a unique index that would have duplicates',
+	'stored',
+	qr/could not create unique index "collides"/);
+$node->safe_psql('stored', 'DROP INDEX collides');
+
+my $kept = q{SELECT relname, relfilenode FROM pg_class WHERE relname IN ('t', 't_pkey', 'unrelated')
+	ORDER BY 1; SELECT conname FROM pg_constraint WHERE contype = 'c' ORDER BY oid};
+$before = $node->safe_psql('stored', $kept);
+($status, $stdout, $stderr) = migrate('stored');
+is($status, 0, 'migration with stored results') or diag $stderr;
+like($stderr, qr/WARNING: +could not check constraint element_check/, 'a domain in an array');
+like($stderr, qr/to be rebuilt: public\.needs_path/, 'a function may rely on search_path')
+	if $has_usual_path;
+is($node->safe_psql('stored', $kept), $before, 'other indexes and the constraints are unchanged');
+my @btrees = split /\n/,
+	$node->safe_psql('stored', q{SELECT relname FROM pg_class WHERE relname ~ '^by_' ORDER BY 1});
+cmp_ok(scalar @btrees, '>=', 11, 'there are B-trees to check');
+is(($node->psql('stored', "SELECT bt_index_check('$_', heapallindexed => true)"))[2],
+	'', "index $_ has every row, in order")
+	foreach @btrees;
+
 # CREATE EXTENSION hnswc gives a hint if the database has pgvector, or this extension under its
 # other name.
 standin_database('p', 'public', '0.8.0');
@@ -508,6 +598,8 @@ like(
 	rename_extension('fresh', 'pgvector'),
 	qr/name must be "hnswc" or "vector", not "pgvector"/,
 	'the script rejects other names');
+isnt($node->psql('fresh', '', extra_params => [ '-f', "$root/migrate/rename_extension.sql" ]),
+	0, 'the script fails without a name');
 if (!$ours)
 {
 	refused(
@@ -588,7 +680,7 @@ $node->stop;
 SKIP:
 {
 	my $there = PostgreSQL::Test::Utils::tempdir();
-	my $make = "make -s -C '$root' PG_CONFIG='$pg_config' with_llvm=no DESTDIR='$there'";
+	my $make = "make -s -C '$root' PG_CONFIG='$pg_config' DESTDIR='$there'";
 	my $extensions = "$there$config{sharedir}/extension";
 	my $files = sub { my $found = `find '$there' -type f ! -name log`; return $found; };
 	skip 'no make', 1 if system("make --version >$there/log 2>&1") != 0;
