@@ -5,8 +5,8 @@
  *   ./load 100000 "dbname=mydb"
  *
  * Creates the table loaded_by_c (id bigint, embedding vector(8)) with this number of rows. To load
- * your own vectors, replace embedding_of(). Rows are collected in a buffer and sent in large
- * pieces, which may end anywhere in a row.
+ * your own vectors, set DIMENSIONS and replace embedding_of(). Rows are collected in a buffer and
+ * sent in large pieces, which may end anywhere in a row.
  */
 #include <arpa/inet.h>
 #include <math.h>
@@ -112,12 +112,15 @@ main(int argc, char **argv)
 	/* signature, flags, length of an extension */
 	static const char header[] = "PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0";
 	int64_t rows = argc > 1 ? atoll(argv[1]) : 1000;
+	char create[100];
 	PGresult *result;
 
 	conn = PQconnectdb(argc > 2 ? argv[2] : "");
 	if (PQstatus(conn) != CONNECTION_OK)
 		fail("connection");
-	execute("CREATE TABLE loaded_by_c (id bigint, embedding vector(8))", PGRES_COMMAND_OK);
+	snprintf(create, sizeof(create), "CREATE TABLE loaded_by_c (id bigint, embedding vector(%d))",
+			 DIMENSIONS);
+	execute(create, PGRES_COMMAND_OK);
 	execute("COPY loaded_by_c (id, embedding) FROM STDIN (FORMAT binary)", PGRES_COPY_IN);
 	memcpy(buffer, header, 19);
 	used = 19;

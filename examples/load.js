@@ -3,8 +3,8 @@
 //   npm install pg pg-copy-streams && npm pkg set type=module
 //   PGDATABASE=mydb node load.js 100000
 //
-// Creates the table loaded_by_node (id bigint, embedding vector(8)) with this number of rows. To load your own vectors, replace
-// embeddingOf().
+// Creates the table loaded_by_node (id bigint, embedding vector(8)) with this number of rows. To load your own vectors, set
+// dimensions and replace embeddingOf().
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import pg from 'pg';
@@ -42,7 +42,7 @@ function* pieces() {
 
 const client = new pg.Client();
 await client.connect();
-await client.query('CREATE TABLE loaded_by_node (id bigint, embedding vector(8))');
+await client.query(`CREATE TABLE loaded_by_node (id bigint, embedding vector(${dimensions}))`);
 const copy = client.query(copyFrom('COPY loaded_by_node (id, embedding) FROM STDIN (FORMAT binary)'));
 await pipeline(Readable.from(pieces()), copy);
 console.log(copy.rowCount, 'rows');

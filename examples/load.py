@@ -3,8 +3,8 @@
 
     load.py 100000 "dbname=mydb"
 
-Creates the table loaded_by_python (id bigint, embedding vector(8)) with this number of rows. To load your own vectors, replace
-embedding_of(). For numpy arrays, use array.astype(">f4").tobytes() in pack_vector().
+Creates the table loaded_by_python (id bigint, embedding vector(8)) with this number of rows. To load your own vectors, set
+DIMENSIONS and replace embedding_of(), which may return a list or a numpy array.
 """
 import io
 import math
@@ -74,12 +74,13 @@ def main(rows="1000", connection_string=""):
         import psycopg2 as driver
     connection = driver.connect(connection_string)
     cursor = connection.cursor()
-    cursor.execute("CREATE TABLE loaded_by_python (id bigint, embedding vector(8))")
+    cursor.execute(f"CREATE TABLE loaded_by_python (id bigint, embedding vector({DIMENSIONS}))")
     copy(cursor, "COPY loaded_by_python (id, embedding) FROM STDIN (FORMAT binary)", pieces(int(rows)))
     print(cursor.rowcount, "rows by", driver.__name__)
     cursor.execute("CREATE INDEX ON loaded_by_python USING hnsw (embedding vector_l2_ops)")
     connection.commit()
-    cursor.execute("SELECT id FROM loaded_by_python ORDER BY embedding <-> %s::vector LIMIT 1", (str(embedding_of(7)),))
+    query = str([float(value) for value in embedding_of(7)])  # str() of a long numpy array leaves out its middle
+    cursor.execute("SELECT id FROM loaded_by_python ORDER BY embedding <-> %s::vector LIMIT 1", (query,))
     print("nearest to the seventh:", cursor.fetchone()[0])
     connection.close()
 

@@ -1,35 +1,48 @@
 # Runs the programs in examples/, which load vectors by binary COPY, in C, Python and Node.
 examples=$clients/../../examples
 
-# loaded TABLE: checks the rows, the vectors, which each program computes by sin(), and the index.
+# adapted FILE DIMENSIONS: prints an example with another number of dimensions.
+adapted() {
+	sed -E "s/^(#define DIMENSIONS|DIMENSIONS =|const dimensions =) 8/\1 $2/" "$examples/$1"
+}
+
+# loaded TABLE ROWS DIMENSIONS: checks the rows, the vectors, which each program computes by sin(),
+# and the index.
 loaded() {
-	same "$(query "SELECT count(*), count(DISTINCT id), min(id), max(id) FROM $1")" \
-		'5000|5000|1|5000'
+	local nearest="SELECT id FROM $1
+		ORDER BY embedding <-> (SELECT embedding FROM $1 WHERE id = 43) LIMIT 1"
+	same "$(query "SELECT count(*), count(DISTINCT id), min(id), max(id) FROM $1")" "$2|$2|1|$2"
 	same "$(query "SELECT count(*) FROM $1 WHERE embedding <>
-		(SELECT array_agg(sin(id * i)::real ORDER BY i)::vector FROM generate_series(1, 8) i)")" 0
-	same "$(query "SET enable_seqscan = off; SELECT id FROM $1
-		ORDER BY embedding <-> (SELECT embedding FROM $1 WHERE id = 4321) LIMIT 1")" 4321
-	has "$(query "SET enable_seqscan = off; EXPLAIN SELECT id FROM $1
-		ORDER BY embedding <-> '[1,1,1,1,1,1,1,1]' LIMIT 1")" 'Index Scan using'
+		(SELECT array_agg(sin(id * i)::real ORDER BY i)::vector FROM generate_series(1, $3) i)")" 0
+	same "$(query "SET enable_seqscan = off; $nearest")" 43
+	has "$(query "SET enable_seqscan = off; EXPLAIN $nearest")" 'Index Scan using'
 	query "DROP TABLE $1"
 }
 
-by_c() {
+by_c() { # ROWS DIMENSIONS
 	local pg_config=${PG_CONFIG:-pg_config}
-	gcc -O2 -Wall -Wextra -Werror -I"$("$pg_config" --includedir)" "$examples/load.c" \
+	adapted load.c "$2" >"$work/load.c"
+	gcc -O2 -Wall -Wextra -Werror -I"$("$pg_config" --includedir)" "$work/load.c" \
 		-L"$("$pg_config" --libdir)" -lpq -lm -o "$work/load"
-	"$work/load" 5000
-	loaded loaded_by_c
+	"$work/load" "$1"
+	loaded loaded_by_c "$@"
 }
 
-by_python() { # MODULE: the program cannot import the other driver
+by_python() { # MODULE ROWS DIMENSIONS: the program cannot import the other driver
 	local hidden=psycopg2
 	[ "$1" = psycopg ] || hidden=psycopg
 	mkdir -p "$work/hidden_$1"
 	echo "raise ImportError('hidden')" >"$work/hidden_$1/$hidden.py"
-	has "$(PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$work/hidden_$1 /usr/bin/python3 \
-		"$examples/load.py" 5000)" "5000 rows by $1"
-	loaded loaded_by_python
+	has "$(adapted load.py "$3" | PYTHONPATH=$work/hidden_$1 /usr/bin/python3 -B - "$2")" \
+		"$2 rows by $1"
+	loaded loaded_by_python "$2" "$3"
+}
+
+by_numpy() { # ROWS DIMENSIONS
+	has "$(adapted load.py "$2" |
+		sed 's/return \(\[math.sin.*\)/import numpy; return numpy.array(\1, numpy.float32)/' |
+		/usr/bin/python3 - "$1")" 'nearest to the seventh: 7$'
+	loaded loaded_by_python "$@"
 }
 
 by_readme() {
@@ -43,27 +56,35 @@ by_readme() {
 	query "DROP SCHEMA readme CASCADE"
 }
 
-by_node() {
-	cp "$examples/load.js" "$work/js/"
-	(cd "$work/js" && node load.js 5000)
-	loaded loaded_by_node
+by_node() { # ROWS DIMENSIONS
+	adapted load.js "$2" >"$work/js/load.js"
+	(cd "$work/js" && node load.js "$1")
+	loaded loaded_by_node "$@"
 }
 
 if [ -e "$("${PG_CONFIG:-pg_config}" --includedir)/libpq-fe.h" ] &&
 	command -v gcc >/dev/null 2>&1; then
-	check "bulk loading: C" by_c
+	check "bulk loading: C" by_c 5000 8
+	check "bulk loading: C, 1,536 dimensions" by_c 100 1536
 else
 	skipped "bulk loading: C" "gcc or libpq's headers are missing"
 fi
 for module in psycopg psycopg2; do
 	if /usr/bin/python3 -c "import $module" >/dev/null 2>&1; then
-		check "bulk loading: Python, $module" by_python "$module"
+		check "bulk loading: Python, $module" by_python "$module" 5000 8
+		check "bulk loading: Python, $module, 1,536 dimensions" by_python "$module" 100 1536
 		[ "$module" != psycopg ] || check "bulk loading: the README's example" by_readme
 	else
 		skipped "bulk loading: Python" "$module is missing"
 	fi
 done
+if /usr/bin/python3 -c "import numpy, psycopg" >/dev/null 2>&1; then
+	check "bulk loading: numpy arrays" by_numpy 100 1536
+else
+	skipped "bulk loading: numpy arrays" "numpy or psycopg is missing"
+fi
 node_directory js
 if [ -d "$work/js/node_modules" ]; then
-	check "bulk loading: Node" by_node
+	check "bulk loading: Node" by_node 5000 8
+	check "bulk loading: Node, 1,536 dimensions" by_node 100 1536
 fi
