@@ -17,3 +17,5 @@ for script in {drivers,with_sqlalchemy}.py\ {psycopg,psycopg2,asyncpg} with_djan
 	PGOPTIONS="$PGOPTIONS -c hnswc.seed=1" \
 		client_script "$clients/python" "$work/python/bin/python" -B $script
 done
+new_database
+client_script "$work" "$work/python/bin/python" -B "$clients/python/loading.py"

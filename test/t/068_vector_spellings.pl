@@ -46,8 +46,7 @@ sub enclosed
 sub wrapped
 {
 	my ($text) = @_;
-	my $call = any_of(
-		'array(%s)', 'array(%s, dtype=float32)',
+	my $call = any_of('array(%s)', 'array(%s, dtype=float32)',
 		'np.array(%s)', 'tensor(%s)',
 		"tensor(%s, device='cuda:0',\n       grad_fn=<DivBackward0>)");
 	return sprintf($call, $text);

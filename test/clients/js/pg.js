@@ -62,6 +62,20 @@ await check('pg: aggregates and arrays', async () => {
 	assert.deepEqual(rows[0].cast, query);
 });
 
+await check('pg: plain arrays and JSON are vectors', async () => {
+	const numbers = [0.25, -1e-7, 3];
+	for (const value of [numbers, [numbers], numbers.map(String), String(numbers), JSON.stringify(numbers),
+		JSON.stringify(JSON.stringify(numbers)), String(Float32Array.from(numbers))]) {
+		const { rows } = await client.query('SELECT $1::vector::text AS v', [value]);
+		assert.equal(rows[0].v, '[0.25,-1e-07,3]');
+	}
+	// an array of arrays is neither one vector nor an array of vectors
+	for (const type of ['vector', 'vector[]']) {
+		await assert.rejects(client.query(`SELECT $1::${type}`, [[numbers, numbers]]), { code: '22P02' });
+	}
+	await assert.rejects(client.query('SELECT $1::vector', [[0.25, null]]), { hint: /must be a number/ });
+});
+
 await check('pg: errors have their class and words', async () => {
 	await assert.rejects(client.query('INSERT INTO pg_items (v) VALUES ($1)', ['[1,2]']),
 		{ code: '22000', message: 'expected 3 dimensions, not 2' });
