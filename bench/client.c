@@ -86,7 +86,7 @@ execute(PGconn *conn, const PGresult *parameters, const char *statement, int row
 
 	for (int i = 0; i < n; i++)
 	{
-		values[i] = PQgetvalue(parameters, row, i);
+		values[i] = PQgetisnull(parameters, row, i) ? NULL : PQgetvalue(parameters, row, i);
 		lengths[i] = PQgetlength(parameters, row, i);
 		formats[i] = 1;
 	}

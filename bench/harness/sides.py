@@ -8,6 +8,8 @@ import json
 import re
 import time
 
+import numpy as np
+
 from . import install, server, sql, vectors
 from .common import CPUS, MB, ROOT, Failure, Unavailable, cache, digest, say, scratch
 from .worker import Worker, pin
@@ -416,6 +418,9 @@ class Qdrant(Library):
     def searcher(self, condition=None):
         if not condition:
             return self.workers[0]
+        column = self.data.queries.column(condition.column)
+        if column.dtype == float or np.ma.isMA(column) or isinstance(condition.value, float):
+            return None  # its payload indexes and filters are for integers without nulls
         value = "query" if condition.value is None else condition.value
         return self.workers[0].with_prefix(f"{condition.column}:{condition.operator}:{value}:")
 

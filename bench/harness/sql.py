@@ -1,7 +1,7 @@
 """All SQL of the benchmarks.
 
 The vectors are in the table `items`, and the queries in `queries`. Both have the columns `id`, `v`
-and the integer columns of the data set. If `v` is a tsvector, it is generated from the text `body`.
+and the numeric columns of the data set. If `v` is a tsvector, it is generated from the text `body`.
 """
 import struct
 from dataclasses import replace
@@ -42,15 +42,21 @@ def binary_vectors(vectors, vector_type):
 
 def copy_records(rows, vector_type):
     """Returns Rows in the binary format of COPY."""
-    fields = [("id", ">i4", rows.ids), *((name, ">i4", c) for name, c in rows.columns.items())]
+    fields = [(name, ">f8" if values.dtype == float else ">i4", values)
+              for name, values in {"id": rows.ids, **rows.columns}.items()]
     vectors = binary_vectors(rows.vectors, vector_type)
     layout = [(name, [("size", ">i4"), ("value", kind)]) for name, kind, _ in fields]
     records = np.zeros(len(rows.ids), [("field count", ">i2"), *layout, ("v", vectors.dtype)])
     records["field count"] = len(fields) + 1
-    for name, _, values in fields:
-        records[name]["size"], records[name]["value"] = 4, values
     records["v"] = vectors
-    return records.tobytes()
+    is_sent = np.ones((len(records), records.itemsize), bool)
+    for name, kind, values in fields:
+        # NULL has the size -1, and no value after it
+        is_null, size = np.ma.getmaskarray(values), np.dtype(kind).itemsize
+        records[name]["size"], records[name]["value"] = np.where(is_null, -1, size), values
+        start = records.dtype.fields[name][1] + 4
+        is_sent[is_null, start:start + size] = False
+    return records.view(np.uint8)[is_sent.ravel()].tobytes()
 
 
 def inserted_columns(data):
@@ -271,7 +277,9 @@ class Database:
                  "body text, v tsvector GENERATED ALWAYS AS "
                  f"(to_tsvector('{self.data.language}', body)) STORED")
         binary = self.data.type in ELEMENTS
-        columns = "".join(f"{name} int, " for name in self.data.column_names)
+        floats = getattr(self.data, "float_columns", ())
+        columns = "".join(f"{name} {'float8' if name in floats else 'int'}, "
+                          for name in self.data.column_names)
         names = ", ".join(inserted_columns(self.data))
         text = f", body text DEFAULT repeat('x', {text_bytes})" if text_bytes else ""
         with self.connection.transaction():

@@ -1,5 +1,4 @@
 """Data sets: reads vectors, streams their rows, and computes exact answers and recall."""
-import csv
 import gzip
 import functools
 import operator
@@ -9,10 +8,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
-import h5py
 import numpy as np
 
 from . import mixture, sentences
+from .columns import not_numeric, read_columns
 from .common import Failure, cache, debian_package, digest, progress, scratch
 from .standard import E5, FASHION, MINILM, MPNET, QUERY_KINDS
 
@@ -29,7 +28,7 @@ COMPARISONS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, ">=": oper
 class Rows(NamedTuple):
     ids: np.ndarray
     vectors: np.ndarray
-    columns: dict  # integer arrays by name
+    columns: dict  # arrays by name, as columns.py describes them
 
     def column(self, name):
         return self.ids if name == "id" else self.columns[name]
@@ -39,7 +38,7 @@ class Filter(NamedTuple):
     name: str
     column: str
     operator: str
-    value: int | None  # None: the value of the same column in the query's row
+    value: int | float | None  # None: the value of the same column in the query's row
 
     @staticmethod
     def parse(text):
@@ -48,17 +47,23 @@ class Filter(NamedTuple):
             return None
         if re.fullmatch(r"0?\.\d+", text):
             return Filter(f"{100 * float(text):g} %", "part", "<", round(float(text) * PARTS))
-        match = re.fullmatch(r"(\w+)(=|<>|<|>=)(\d+|query)", text)
+        match = re.fullmatch(r"(\w+)(=|<>|<|>=)(-?\d+(?:\.\d+)?|query)", text)
         if not match:
             raise Failure(f"{text} is not a filter")
         column, comparison, value = match.groups()
-        return Filter(" ".join(match.groups()), column, comparison,
-                      None if value == "query" else int(value))
+        return Filter(" ".join(match.groups()), column.lower(), comparison,
+                      None if value == "query" else float(value) if "." in value else int(value))
 
     def passes(self, rows, queries):
         """Returns a mask of the rows, or one such mask for each query."""
+        column = rows.column(self.column)
+        if not_numeric(column) and (self.value is not None or self.operator not in ("=", "<>")):
+            raise Failure(f"the filter {self.name} needs a column of numbers such as -1200.5 "
+                          f"({not_numeric(column)}); texts allow only =query and <>query")
         value = queries.column(self.column)[:, None] if self.value is None else self.value
-        return COMPARISONS[self.operator](rows.column(self.column), value)
+        # an empty cell is NULL in SQL, and passes no filter
+        return (COMPARISONS[self.operator](np.ma.getdata(column), np.ma.getdata(value))
+                & ~np.ma.getmask(column) & ~np.ma.getmask(value))
 
 
 def part_of(ids):
@@ -101,6 +106,10 @@ class DataSet:
     @property
     def column_names(self):
         return ["part", *([] if self.synthetic else self.base_columns)]
+
+    @property
+    def float_columns(self):
+        return [name for name, values in self.base_columns.items() if values.dtype == float]
 
     @functools.cached_property
     def source_key(self):
@@ -146,7 +155,8 @@ class DataSet:
     def exact_answers(self, condition=None):
         """Returns exact_answers() of this set, from the cache if possible."""
         if condition and condition.column not in ("id", *self.column_names):
-            raise Failure(f"{self.name} has no column {condition.column}")
+            raise Failure(f"{self.name} has no column {condition.column}, only id, "
+                          + ", ".join(self.column_names))
         path = cache("answers") / (digest(self.key, self.queries.vectors.tobytes(), self.metric,
                                           self.k, condition) + ".npy")
         if not path.exists():
@@ -163,20 +173,15 @@ def read_fvecs(path):
     return np.asarray(words).reshape(-1, words[0] + 1)[:, 1:].view(np.float32)
 
 
-def read_columns(directory):
-    """Returns the columns of base.tsv and those of query.tsv. Texts are replaced by numbers."""
-    if not (directory / "base.tsv").exists():
-        return {}, {}
-    base, queries = (list(csv.DictReader((directory / name).read_text().splitlines(),
-                                         delimiter="\t", quoting=csv.QUOTE_NONE))
-                     for name in ("base.tsv", "query.tsv"))
-    columns = {}
-    for name in [name for name in base[0] if name != "id"]:
-        values = [row[name] or "0" for row in base + queries]
-        columns[name] = (np.array(values, int) if all(map(str.isdigit, values))
-                         else np.unique(values, return_inverse=True)[1])
-    return ({name: values[:len(base)] for name, values in columns.items()},
-            {name: values[len(base):] for name, values in columns.items()})
+def read_directory(path):
+    """Returns the rows and the queries of a directory, and the columns of both."""
+    vectors = read_fvecs(path / "base.fvecs"), read_fvecs(path / "query.fvecs")
+    columns = read_columns(path)
+    for name, rows, values in zip(("base", "query"), vectors, columns):
+        if wrong := {len(column) for column in values.values()} - {len(rows)}:
+            raise Failure(f"{path / name}.tsv has {wrong.pop():,} rows after its header, but "
+                          f"{name}.fvecs has {len(rows):,}")
+    return *vectors, *columns
 
 
 def convert(base, queries, vector_type):
@@ -216,11 +221,12 @@ def read_set(path, args):
     if path.name == FASHION:
         return fashion_mnist("train"), fashion_mnist("t10k"), {}, {}, "l2"
     if path.is_file():
+        import h5py  # not at the top: the tests of columns need only numpy
+
         with h5py.File(path) as file:
             base, queries = (np.asarray(file[name], np.float32) for name in ("train", "test"))
             return base, queries, {}, {}, HDF5_METRICS.get(file.attrs.get("distance"))
-    return (read_fvecs(path / "base.fvecs"), read_fvecs(path / "query.fvecs"), *read_columns(path),
-            "cosine" if path.name in COSINE_SETS else "l2")
+    return *read_directory(path), "cosine" if path.name in COSINE_SETS else "l2"
 
 
 def find_file(name, args):
