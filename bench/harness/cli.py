@@ -135,31 +135,6 @@ def create_parser():
            help="rows to delete; 0 skips VACUUM and searches (default: %(default)s)")
     option("--beam-widths", nargs="+", help="as for search")
 
-    option = add_timing(add_measurement(commands, "ingest", "writes.measure_ingest",
-                                        "rows per second and their WAL, by the size of batches"),
-                        5, None, None)
-    option("--inserts", type=COUNT, default=10000,
-           help="rows for each size of batch (default: %(default)s)")
-    option("--batch", type=COUNT, nargs="+", default=[1, 10, 100, 1000],
-           help="rows in a transaction (default: %(default)s)")
-
-    option = add_timing(add_measurement(commands, "pgbench", "pgbench.measure",
-                                        "QPS and p99 of several clients, also beside inserts"),
-                        3, None, None)
-    option("--seconds", type=COUNT, default=3, help="time of a round (default: %(default)s)")
-    option("--clients", type=COUNT, nargs="+", default=(1, 2, 8, 32), help="default: %(default)s")
-    option("--rate", type=COUNT, default=500, help="inserts per second (default: %(default)s)")
-
-    growth = add_measurement(commands, "growth", "growth.measure",
-                             "an index that is filled by inserts, against a new one")
-    add_timing(growth, recalls=None)
-    growth.set_defaults(beam_widths=["default"], recall=[0])
-
-    model = add_measurement(commands, "model", "model.measure",
-                            "a change of the embedding model by UPDATE, against a new index")
-    add_timing(model, 7, None, None)
-    model.set_defaults(similarity=.75, queries=500)
-
     runbook = add_measurement(commands, "runbook", "runbook.measure",
                               "recall, CPU time and size under a runbook of inserts and deletes")
     runbook.set_defaults(queries=200)
@@ -170,11 +145,6 @@ def create_parser():
     option = add_timing(add_measurement(commands, "profile", "profile.measure",
                                         "time of a search by source directory"), None, 10, [.95])
     option("--filter", default="none", help="as for search")
-
-    filtered = add_measurement(commands, "selectivity", "selectivity.measure",
-                               "CPU time with the filters and the table of VectorDBBench")
-    add_timing(filtered, 3, None, (.95, .99))
-    filtered.set_defaults(k=100, queries=50)
 
     joined = add_measurement(commands, "joins", "joins.measure",
                              "CPU time of searches that are filtered by other tables",

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from . import growth, sentences, server, sql, vectors
+from . import sentences, server, sql, vectors
 from .common import MB, Failure, cache, digest, progress, scratch
 from .joins import cpu_seconds
 from .rounds import alternate, ratio
@@ -270,9 +270,25 @@ def load(data, sides, libraries, args):
     return rows
 
 
+def fill(data, sides, rounds):
+    """Inserts the rows in alternating rounds. Returns for each side the sorted seconds of the
+    inserts."""
+    for side in sides:
+        side.open_staged(data)
+        side.db.create_index(side.definition)
+    latencies = {side.client(*sql.insert(side.data)): [] for side in sides}
+
+    def insert(worker):
+        count = min(data.rows // rounds + 1, data.rows - worker.position)
+        latencies[worker].extend(worker.latencies(count=count))
+
+    alternate(list(latencies), rounds, insert, "inserts")
+    return [np.sort(seconds) for seconds in latencies.values()]
+
+
 def inserts(data, sides, args):
     """Fills an empty index by single inserts, and then builds it anew."""
-    times = [seconds for seconds, _ in growth.fill(data, sides, args.rounds)]
+    times = fill(data, sides, args.rounds)
     builds = [side.timed(side.db.reindex)[0] for side in sides]
     return [{"side": side.label, "inserts": 1 / seconds.mean(), "longest_ms": 1e3 * seconds[-1],
              "build_s": build_s, "build_percent": 100 * seconds[-1] / build_s,

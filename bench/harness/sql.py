@@ -219,12 +219,6 @@ def insert(data):
             f"INSERT INTO items VALUES ({parameters})")
 
 
-def insert_batches(first, end, batch):
-    """`batch` rows of the table `staging` at a time, from the id `first` to before `end`."""
-    return (f"SELECT generate_series({first}, {end - 1}, {batch})",
-            f"INSERT INTO items SELECT * FROM staging WHERE id >= $1 AND id < $1 + {batch}")
-
-
 def update_counter():
     """A change of an indexed column other than the vector, in a row of the table `updated`."""
     return ("SELECT id FROM updated ORDER BY part, id",
@@ -419,15 +413,6 @@ class Database:
             if size and memory > 0:
                 self.execute(f"SELECT pg_prewarm('{name}', 'read')")
 
-    def prepare_pgbench(self, first_new_id):
-        self.execute("CREATE INDEX ON queries (id)", "CREATE INDEX ON staging (id)",
-                     "ANALYZE queries, staging", "SELECT pg_prewarm('items')",
-                     f"CREATE SEQUENCE staging_ids START {first_new_id}")
-        self.prewarm()
-
-    def count_items(self):
-        return self.value("SELECT count(*) FROM items")
-
     def checkpoint(self):
         self.execute("CHECKPOINT")
 
@@ -483,11 +468,6 @@ class Database:
         """Inserts the rows of `staging` from the id `start` to before `end`."""
         self.execute(f"INSERT INTO items SELECT * FROM staging WHERE id >= {start} AND id < {end}")
 
-    def update_vectors(self, part, parts):
-        """Gives one of several parts of the rows their vectors in `staging`."""
-        self.execute("UPDATE items c SET v = s.v FROM staging s "
-                     f"WHERE s.id = c.id AND c.id % {parts} = {part}")
-
     def delete_range(self, start, end):
         self.execute(f"DELETE FROM items WHERE id >= {start} AND id < {end}")
 
@@ -515,9 +495,7 @@ class Database:
 
     def mean_visited_nodes(self, condition, settings):
         """Runs 100 searches. Returns the mean of the nodes that they have visited."""
-        counter = ("(details -> 'nodes')::bigint FROM hnswc_last_scan()"
-                   if self.value("SELECT to_regproc('hnswc_last_scan') IS NOT NULL")
-                   else "nodes FROM hnsw_last_scan()")  # release 0.4.0
+        counter = "(details -> 'nodes')::bigint FROM hnswc_last_scan()"
         parameters, statement = search(self.data, condition)
         queries, nodes = self.execute(parameters + " LIMIT 100").fetchall(), []
         self.execute(*(f"SET {name} = {value}" for name, value in settings.items()))

@@ -44,8 +44,6 @@ COLUMNS = {  # headings, in the order in which tables show them
     "passing": "% of the rows pass",
     "query": "Query",
     "target": "At recall",
-    "clients": "Clients",
-    "batch": "Rows per transaction",
     "constant": "Constant",
     "value": "ef_search, leaves or probes",
     "recall": "Recall",
@@ -55,7 +53,6 @@ COLUMNS = {  # headings, in the order in which tables show them
     "function": "Function",
     "percent": "% of the time",
     "rows_read": "Rows read",
-    "nodes": "Nodes for recall 0.99",
     "exact_percent": "% by the exact plan",
     "qps": "QPS",
     "latency_us": "µs per query",
@@ -63,7 +60,6 @@ COLUMNS = {  # headings, in the order in which tables show them
     "times_best": "Times the best situation",
     "times_better": "Without 2 ms: times the better plan",
     "exact_us": "µs of the exact plan",
-    "p99_us": "p99 latency (µs)",
     "real_value": "ef_search or leaves, real rows",
     "synthetic_value": "Synthetic rows",
     "processes": "Processes",
@@ -85,16 +81,12 @@ COLUMNS = {  # headings, in the order in which tables show them
     "memory_mb": "Memory (MB)",
     "disk_latency_us": "Disk latency (µs)",
     "inserts": "Inserts per second",
-    "last_cpu_us": "CPU µs of the last inserts",
-    "slowest_ms": "Slowest 0.1 % of them (ms)",
     "longest_ms": "Slowest insert (ms)",
     "updates": "Updates per second",
-    "wal_kb": "WAL per row (kB)",
     "wal_warm_kb": "WAL per insert (kB)",
     "wal_warm_lz4_kb": "With lz4",
     "wal_checkpoint_kb": "WAL after a checkpoint (kB)",
     "wal_checkpoint_lz4_kb": "After a checkpoint, with lz4",
-    "update_s": "UPDATE (s)",
     "vacuum_s": "VACUUM time (s)",
     "vacuum_cpu_s": "VACUUM (CPU s)",
     "insert_cpu_s": "Inserts (CPU s)",
@@ -104,7 +96,6 @@ COLUMNS = {  # headings, in the order in which tables show them
     "new_mb": "New index (MB)",
     "times_new": "Times the new index",
     "build_percent": "Slowest insert, % of a build",
-    "break_even_percent": "% of the rows that take as long to insert",
     "row_bytes": "Bytes per row",
     "temporary_mb": "Temporary files (MB)",  # in older results: the sum of all that were written
     "temporary_peak_mb": "Peak temporary files (MB)",
@@ -114,7 +105,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "figure": "Figure",
 }
 KEYS = ("set", "side", "measure", "situation", "memory", "work", "phase", "filter", "passing",
-        "query", "target", "constant", "value", "part", "function", "clients", "batch")
+        "query", "target", "constant", "value", "part", "function")
 COMPARISON = {  # label: result ({} is the data set), table, selection, figure and its format
     "Queries per second, tuned to 99% recall":
         ("search-{}", "search", {"target": ["0.99"]}, "qps", "{:,.0f}"),

@@ -132,42 +132,6 @@ def measure_changes(data, sides, args):
     return {**tables, "changes": rows}
 
 
-def measure_ingest(data, sides, args):
-    """Adds rows to copies of the clusters in transactions of several sizes, and then builds the
-    indexes again. A first series of rows, which is not counted, fills the caches and the WAL."""
-    per_round = -(-args.inserts // args.rounds // max(args.batch)) * max(args.batch)
-    series = per_round * args.rounds
-    before, after = data.split(series * (1 + len(args.batch)))
-    with staged_copies(sides, before, after) as copies:
-        def inserter(side, number, batch):
-            first = before.rows + number * series
-            return side, batch, side.client(*sql.insert_batches(first, first + series, batch))
-
-        def insert(case):
-            side, batch, worker = case
-            start = side.db.wal_position()
-            seconds = worker.latencies(count=per_round // batch).sum()
-            return per_round // batch * batch / seconds, side.db.wal_position() - start
-
-        for side in copies:
-            side.db.index_staging()
-            inserter(side, 0, series)[2].latencies(count=1)
-        cases = [inserter(side, number, batch)
-                 for side in copies for number, batch in enumerate(args.batch, 1)]
-        rows = [{"side": side.label, "batch": batch, "inserts": np.median(result[:, 0]),
-                 "wal_kb": result[:, 1].sum() / series / 1024}
-                for (side, batch, _), result in
-                zip(cases, alternate(cases, args.rounds, insert, "inserts"))]
-        builds = []
-        for side in copies:
-            seconds = side.timed(side.db.reindex)[0]
-            best = max(row["inserts"] for row in rows if row["side"] == side.label)
-            builds.append({"side": side.label, "build_s": seconds,
-                           "index_mb": side.db.index_bytes() / MB,
-                           "break_even_percent": 100 * seconds * best / after.rows})
-    return {"ingest": rows, "rebuild": builds}
-
-
 def delete_and_search(data, sides, rows, unused, args):
     """Adds the times of VACUUM to the sides' rows. Returns the tables of the searches after it."""
     deleted = vectors.Filter.parse(f"{args.delete:f}")
