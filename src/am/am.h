@@ -144,8 +144,6 @@ extern int options_bits(const IndexOptions *options, const CodeSpec *spec);
  * Raises an error if there can be no such index.
  */
 extern void options_params(Relation index, IndexParams *params);
-/* Raises the error that options_params() would raise if the index had these options. */
-extern void options_check(Relation index, const IndexOptions *options);
 struct ElementType;
 
 /* Adds the options that all kinds have. */
@@ -171,8 +169,11 @@ extern void options_check_params(Relation index, const IndexParams *params);
 
 /* am_alter.c */
 
-/* Installs the hook that checks the options of ALTER INDEX. */
-extern void alter_init(void);
+/* Raises an error if an index could not be built with these options. */
+typedef void (*OptionsCheck)(Relation index, const IndexOptions *options);
+
+/* Makes ALTER INDEX call `check` with the new options of our indexes. */
+extern void alter_init(OptionsCheck check);
 
 /* am_build.c */
 

@@ -20,6 +20,7 @@
 #include "utils/snapmgr.h"
 
 static object_access_hook_type previous_hook = NULL;
+static OptionsCheck check_options;
 
 /*
  * Returns a copy of a relation's reloptions, or 0 if it has none. With SnapshotSelf, these are the
@@ -68,13 +69,14 @@ check_altered(ObjectAccessType access, Oid class, Oid object, int column, void *
 	/* ALTER INDEX has locked it */
 	index = index_open(object, NoLock);
 	if (kind_of(index) != NULL)
-		options_check(index, (const IndexOptions *) kind_of(index)->options(after, false));
+		check_options(index, (const IndexOptions *) kind_of(index)->options(after, false));
 	index_close(index, NoLock);
 }
 
 void
-alter_init(void)
+alter_init(OptionsCheck check)
 {
+	check_options = check;
 	previous_hook = object_access_hook;
 	object_access_hook = check_altered;
 }

@@ -2,8 +2,7 @@
  * calibration.c: the index option "calibration", which hnswc_calibrate() writes.
  *
  * It has pairs of a beam width and the recall that was measured with it, in ascending order, and
- * then the number of rows that the index had: "40:0.95,80:0.98,rows:100000". Release 0.4.0 wrote no
- * rows. Its searches read only the pairs, so they work with both forms.
+ * then the number of rows that the index had: "40:0.95,80:0.98,rows:100000". The rows are optional.
  */
 #include "postgres.h"
 

@@ -53,22 +53,6 @@ options_add_common(relopt_kind kind, relopt_enum_elt_def *bits, const char *vali
 						 NULL, calibration_check, ShareUpdateExclusiveLock);
 }
 
-void
-options_init(const IndexKind *const *kinds)
-{
-	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-
-	for (int i = 0; kinds[i] != NULL; i++)
-	{
-		Assert(kinds[i]->id == i);
-		if (kinds[i]->define_options != NULL)
-			kinds[i]->define_options();
-		defaults = lappend(defaults, kinds[i]->options((Datum) 0, false));
-	}
-	MemoryContextSwitchTo(old);
-	alter_init();
-}
-
 const IndexOptions *
 options_of(Relation index)
 {
@@ -224,8 +208,9 @@ options_params(Relation index, IndexParams *params)
 								params);
 }
 
-void
-options_check(Relation index, const IndexOptions *options)
+/* Raises the error that options_params() would raise if the index had these options. */
+static void
+check_options(Relation index, const IndexOptions *options)
 {
 	const ElementType *type = element_type(index, 0);
 	IndexParams params;
@@ -233,4 +218,20 @@ options_check(Relation index, const IndexOptions *options)
 	/* ALTER TABLE may have removed the declared number of dimensions, and kept the index */
 	column_params(index, type, Max(declared_dims(index, type), 1), &params);
 	params.kind->choose_params(options, type, true, &params);
+}
+
+void
+options_init(const IndexKind *const *kinds)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+	for (int i = 0; kinds[i] != NULL; i++)
+	{
+		Assert(kinds[i]->id == i);
+		if (kinds[i]->define_options != NULL)
+			kinds[i]->define_options();
+		defaults = lappend(defaults, kinds[i]->options((Datum) 0, false));
+	}
+	MemoryContextSwitchTo(old);
+	alter_init(check_options);
 }
