@@ -118,6 +118,14 @@ open_build_store(Relation index)
 	return pages;
 }
 
+/* Returns true if all vectors of a sample are equal, so that their mean would be a copy of one. */
+static bool
+has_one_vector(const BuildSample *sample)
+{
+	return sample->n <= 1 || memcmp(sample->vectors, sample->vectors + sample->dims,
+									(Size) (sample->n - 1) * sample->dims * sizeof(float)) == 0;
+}
+
 static void
 graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *params, BuildPlan *plan)
 {
@@ -135,11 +143,8 @@ graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *param
 	sample_extend(sample, count_clusters(sample_table_rows(sample), &layout) * CLUSTER_SAMPLE_ROWS);
 	sample_remove_outliers(sample);
 	code_train(&params->spec, pg_prng_uint64(&random), sample->vectors,
-			   sample_has_few_rows(sample) ? 0 : sample->n, code_params);
+			   sample_has_few_rows(sample) || has_one_vector(sample) ? 0 : sample->n, code_params);
 	graph_index_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, params, code_params);
-	/* a few rows begin the list of centroids as if they were inserted */
-	if (sample->n > 0 && sample_has_few_rows(sample))
-		centroids_begin(open_build_store(index), sample->vectors);
 	if (plan != NULL)
 		make_plan(index, sample, plan);
 	MemoryContextDelete(sample->cxt);

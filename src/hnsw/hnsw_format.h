@@ -27,9 +27,10 @@
  * Invariants:
  *
  * - Searches read live slots without a lock. So these parts of a slot never change between its
- *   allocation and its reuse: code, layer, and `next` of a node above layer 0. The heap TID
- *   changes only while the slot is a shell. All other parts are single aligned words (a link,
- *   `next` of an element) or bytes (state, and the bit TID_KILLED of a TID).
+ *   allocation and its reuse: layer, and `next` of a node above layer 0. The code is constant until
+ *   the slot is freed. The heap TID changes only while the slot is a shell. All other parts are
+ *   single aligned words (a link, `next` of an element) or bytes (state, and the bit TID_KILLED of
+ *   a TID).
  * - A page keeps its kind for ever. All slots of element pages are on layer 0, and those of upper
  *   pages are on higher layers.
  * - The vectors of a page's slots are stored one after the other in the vector stream, starting at

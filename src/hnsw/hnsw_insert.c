@@ -66,7 +66,6 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 
 	if (state->params.nkeys > 0)
 		key_columns_probe(key_columns_open(index, state), index, row->values, row->isnull, &key);
-	centroids_begin(pages, row->vector);
 	element.code = stored.code =
 		encode(graph_state(state)->quantizer, centroids_choose(pages, row->vector),
 			   graph_state(state)->layout.code_size, row->vector);

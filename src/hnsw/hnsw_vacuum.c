@@ -2,7 +2,7 @@
  * hnsw_vacuum.c: removes deleted rows from an index, and updates its statistics.
  *
  * A vacuum run has three steps. Each reads all node pages, and repairing may read them a few more
- * times to follow links. Vector pages are not read.
+ * times to follow links. Vector pages are only read to erase copies.
  *
  * - Mark: looks up every row. An element without rows becomes dead, and so do its nodes on higher
  *   layers. An element that has lost its own row but has duplicates becomes a shell (SLOT_SHELL).
@@ -12,8 +12,8 @@
  *   one gets a new list of neighbors, and a dead entry point is replaced. After that, no scan that
  *   starts can reach a dead node. Finally, live nodes that have become hard to reach are linked
  *   again.
- * - Free: frees the dead slots. They may be reused when all transactions that are running now have
- *   ended.
+ * - Free: erases and frees the dead slots. They may be reused when all transactions that are
+ *   running now have ended.
  *
  * A run may be interrupted anywhere by an error or a crash. After every change the index is valid.
  * The next run finds the remaining dead nodes and treats them as if it had marked them itself.
@@ -424,6 +424,7 @@ graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDelet
 	if (hash_get_num_entries(vacuum.to_repair) > 0)
 		graph_vacuum_repair(&vacuum);
 	vacuum_free(&vacuum);
+	centroids_erase_candidate(vacuum.pages);
 	statistics_compute(info->index, stats->num_index_tuples, stats->tuples_removed - removed_before,
 					   &statistics);
 	statistics.counted_inserts = inserted;

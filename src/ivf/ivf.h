@@ -32,6 +32,17 @@ extern void ivf_count(Relation index, bool exact, struct IndexStats *result);
 extern void ivf_estimate(const IndexParams *params, double rows, struct IndexEstimate *estimate);
 extern BlockNumber ivf_prewarm(PageReader *reader, PrewarmWhat what);
 
+/* ivf_erase.c */
+
+/*
+ * Returns true if the centroid of a segment's list may be a copy of one of the entries whose bits
+ * are set in `removed`, and of none of its other entries.
+ */
+extern bool ivf_centroid_copies(IvfStore *store, const Segment *segment, const uint32 *removed);
+
+/* Erases all unused segments and free slots. The caller holds no lock of ivf/README. */
+extern void ivf_erase(IvfStore *store);
+
 /* ivf_insert.c */
 
 /* IndexKind.insert: adds each vector of a row to its nearest leaf, which may then be split. */
@@ -48,7 +59,10 @@ extern int ivf_leaves_in_use(Relation index);
 extern void ivf_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 							IndexBulkDeleteCallback callback, void *callback_state);
 
-/* Splits, merges and renews the lists that need it, and counts the rows and pages in *stats. */
+/*
+ * Splits, merges and renews the lists that need it, erases what removed rows have left, and counts
+ * the rows and pages in *stats.
+ */
 extern void ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted);
 
 /* ivf_walk.c */
@@ -84,5 +98,8 @@ extern bool ivf_walk_once(IvfWalk *walk);
  * replaced faster than they are visited, so a walk that sleeps needs the maintenance lock.
  */
 extern void ivf_walk(IvfWalk *walk);
+
+/* Calls ivf_walk() under the maintenance lock, so that splits cannot keep it from ending. */
+extern void ivf_walk_without_splits(IvfWalk *walk);
 
 #endif /* HNSWC_IVF_H */

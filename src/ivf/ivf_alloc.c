@@ -4,7 +4,8 @@
  * A segment keeps its pages and its size for ever. At any time it is in exactly one place: in a
  * list of the tree, in the chain IvfMeta.pending, or in the free list of its size. One edit moves
  * it from one place to another, so no error or crash loses a segment. New lists are pending until
- * they enter the tree, and the lists that they replace are pending from then on.
+ * they enter the tree, and the lists that they replace are pending from then on. A segment is
+ * erased before it is freed.
  *
  * Locks: the meta page exclusively, and then the first pages of at most two segments.
  */
@@ -166,36 +167,70 @@ ivf_segment_allocate(IvfStore *store, const SegmentHeader *header, uint32 nslots
 	ivf_segment_open_locked(store, ref, header->level, segment);
 }
 
-/* Frees the first pending segment. Returns false if there is none. */
+/*
+ * Gives a pending segment the id 0, and then fills all but its header with zeros. Readers of its
+ * list notice that as they notice a reuse.
+ */
+static void
+erase_segment(IvfStore *store, BlockNumber first)
+{
+	SegmentHeader *header;
+	Buffer buffer = ivf_segment_lock(store, first, &header);
+	int size_class = header->size_class;
+	PageEdit edit;
+
+	if (size_class >= IVF_CLASSES)
+		page_corrupted(store->reader.rel, first,
+					   "The segment has size class %d, expected less than %d.", size_class,
+					   IVF_CLASSES);
+	edit_init(&edit, &store->reader);
+	edit_page(&edit, buffer);
+	edit_set(&edit, 0, &header->id, 0);
+	edit_set(&edit, 0, &((PageHeader) BufferGetPage(buffer))->pd_lower,
+			 PAGE_STREAM_START + sizeof(SegmentHeader));
+	edit_commit(&edit);
+	edit_free(&edit);
+	page_unlock(buffer);
+	for (BlockNumber block = first + 1; block < first + ivf_class_pages(size_class); block++)
+	{
+		PageHeader page;
+
+		buffer = reader_lock_page(&store->reader, block, PAGE_SEGMENT_REST, BUFFER_LOCK_EXCLUSIVE);
+		page = (PageHeader) BufferGetPage(buffer);
+		if (page->pd_lower > PAGE_STREAM_START)
+			edit_field(&store->reader, buffer, &page->pd_lower, PAGE_STREAM_START);
+		page_unlock(buffer);
+	}
+}
+
+/* Erases and frees the first pending segment. Returns false if there is none. */
 static bool
 free_first_pending(IvfStore *store)
 {
 	IvfMeta *meta;
 	Buffer meta_buffer = ivf_lock_meta(store, &meta);
 	BlockNumber block = meta->pending;
+	SegmentHeader *header;
+	Buffer buffer;
+	PageEdit edit;
 
-	if (block != 0)
-	{
-		SegmentHeader *header;
-		Buffer buffer = ivf_segment_lock(store, block, &header);
-		PageEdit edit;
-
-		if (header->size_class >= IVF_CLASSES)
-			page_corrupted(store->reader.rel, block,
-						   "The segment has size class %d, expected less than %d.",
-						   header->size_class, IVF_CLASSES);
-		edit_init(&edit, &store->reader);
-		edit_page(&edit, meta_buffer);
-		edit_set(&edit, 0, &meta->pending, header->next_free);
-		edit_set(&edit, 0, &meta->free[header->size_class], block);
-		edit_set(&edit, edit_page(&edit, buffer), &header->next_free,
-				 meta->free[header->size_class]);
-		edit_commit(&edit);
-		edit_free(&edit);
-		page_unlock(buffer);
-	}
+	/* only the holder of the maintenance lock changes the pending chain */
 	page_unlock(meta_buffer);
-	return block != 0;
+	if (block == 0)
+		return false;
+	erase_segment(store, block);
+	meta_buffer = ivf_lock_meta(store, &meta);
+	buffer = ivf_segment_lock(store, block, &header);
+	edit_init(&edit, &store->reader);
+	edit_page(&edit, meta_buffer);
+	edit_set(&edit, 0, &meta->pending, header->next_free);
+	edit_set(&edit, 0, &meta->free[header->size_class], block);
+	edit_set(&edit, edit_page(&edit, buffer), &header->next_free, meta->free[header->size_class]);
+	edit_commit(&edit);
+	edit_free(&edit);
+	page_unlock(buffer);
+	page_unlock(meta_buffer);
+	return true;
 }
 
 void
@@ -208,5 +243,55 @@ ivf_free_pending(IvfStore *store)
 		if (n > store->reader.cache->nblocks)
 			page_corrupted(store->reader.rel, HNSWC_META_BLOCK,
 						   "The pending segments form a cycle.");
+	}
+}
+
+/*
+ * Returns true if a segment of a free list has an id, because it was freed without being erased. An
+ * insert that takes a segment meanwhile may cause that result, too.
+ */
+static bool
+has_unerased(IvfStore *store, BlockNumber block)
+{
+	for (uint32 n = 0; block != 0; n++)
+	{
+		SegmentHeader header;
+
+		CHECK_FOR_INTERRUPTS();
+		ivf_segment_read(store, block, 0, sizeof(header), &header, READ_LOCKED);
+		if (header.id != 0)
+			return true;
+		if (n > store->reader.cache->nblocks)
+			page_corrupted(store->reader.rel, block, "The free segments form a cycle.");
+		block = header.next_free;
+	}
+	return false;
+}
+
+void
+ivf_erase_unused_segments(IvfStore *store)
+{
+	IvfMeta before;
+
+	ivf_free_pending(store);
+	ivf_read_meta(store, &before);
+	for (int size_class = 0; size_class < IVF_CLASSES; size_class++)
+	{
+		IvfMeta *meta;
+		Buffer buffer;
+		PageEdit edit;
+
+		if (!has_unerased(store, before.free[size_class]))
+			continue;
+		/* the whole free list becomes pending, and is freed again */
+		buffer = ivf_lock_meta(store, &meta);
+		edit_init(&edit, &store->reader);
+		edit_page(&edit, buffer);
+		edit_set(&edit, 0, &meta->pending, meta->free[size_class]);
+		edit_set(&edit, 0, &meta->free[size_class], 0);
+		edit_commit(&edit);
+		edit_free(&edit);
+		page_unlock(buffer);
+		ivf_free_pending(store);
 	}
 }

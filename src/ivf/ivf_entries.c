@@ -223,6 +223,13 @@ put_entry(const IvfEntries *entries, const EncodedEntry *encoded, const Segment 
 	memcpy(image + ranges.vector.offset, data + format->included_size, format->vector_size);
 }
 
+/* Writes a range of `image`, a copy of a segment's stream, to the segment. */
+static void
+write_range(IvfStore *store, const Segment *segment, Range range, const uint8 *image)
+{
+	ivf_segment_write(store, segment->ref.block, range.offset, range.size, image + range.offset);
+}
+
 void
 ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot)
 {
@@ -240,8 +247,41 @@ ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uin
 						 READ_CHECKED);
 	put_entry(entries, encoded, segment, slot, image);
 	for (const Range *range = ranges.all; range < ranges.all + lengthof(ranges.all); range++)
-		ivf_segment_write(store, block, range->offset, range->size, image + range->offset);
+		write_range(store, segment, *range, image);
 	pfree(encoded);
+	pfree(image);
+}
+
+void
+ivf_erase_slots(const IvfEntries *entries, const Segment *segment, const uint32 *slots)
+{
+	IvfStore *store = entries->store;
+	uint8 *image = palloc(segment->layout->end);
+	EncodedEntry *zeros = palloc0(ivf_encoded_size(entries->format));
+
+	for (uint32 b = 0; b < IVF_MAX_BLOCKS; b++)
+	{
+		SlotRanges shared;
+
+		if (slots[b] == 0)
+			continue;
+		shared = slot_ranges(segment, b * BLOCK_ROWS);
+		for (const Range *range = shared.all; range < shared.all + SHARED_RANGES; range++)
+			ivf_segment_read(store, segment->ref.block, range->offset, range->size,
+							 image + range->offset, READ_LOCKED);
+		for (uint32 rest = slots[b]; rest != 0; rest &= rest - 1)
+		{
+			uint32 slot = b * BLOCK_ROWS + pg_rightmost_one_pos32(rest);
+
+			put_entry(entries, zeros, segment, slot, image);
+			write_range(store, segment, slot_ranges(segment, slot).further, image);
+			write_range(store, segment, slot_ranges(segment, slot).vector, image);
+		}
+		write_range(store, segment, shared.included, image);
+		/* last, because a slot without a code counts as erased */
+		write_range(store, segment, shared.block, image);
+	}
+	pfree(zeros);
 	pfree(image);
 }
 

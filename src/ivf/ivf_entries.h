@@ -113,6 +113,12 @@ extern void ivf_entries_free(IvfEntries *entries);
 extern void ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment,
 							uint32 slot);
 
+/*
+ * Fills the slots whose bits are set with zeros, except for their targets. They have no entries,
+ * and no insert can use them meanwhile. `entries` only tells the format.
+ */
+extern void ivf_erase_slots(const IvfEntries *entries, const Segment *segment, const uint32 *slots);
+
 /* Returns the size of an EncodedEntry of a level, in bytes. It is a multiple of 4. */
 extern Size ivf_encoded_size(const IvfLevel *format);
 

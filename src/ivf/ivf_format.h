@@ -38,14 +38,20 @@
 #define IVF_CLASSES 48
 
 /*
- * A list, or one of its segments. A segment is reused as soon as its list has been replaced, and
- * then gets another id.
+ * A list, or one of its segments. A segment gets the id 0 as soon as its list has been replaced,
+ * and another one when it is reused.
  */
 typedef struct ListRef
 {
 	BlockNumber block; /* first page of the segment; 0: none */
 	uint32 id;         /* of the list; never 0 */
 } ListRef;
+
+/*
+ * VACUUM replaces a list if a segment's split_tried is not 0. This value has no other effect, and
+ * is set if the centroid is a copy of a removed entry.
+ */
+#define IVF_DUE 1
 
 typedef struct SegmentHeader
 {
@@ -64,7 +70,8 @@ typedef struct SegmentHeader
 	uint16
 		/* leaves: the slots before this one may have requantized codes (quantize/recode.h) */
 		nrequantized;
-	uint32 split_tried; /* first segment of a leaf: its entries when a split last began, or 0 */
+	uint32
+		split_tried; /* first segment of a leaf: its entries when a split last began; or IVF_DUE */
 	uint32 live[IVF_MAX_BLOCKS]; /* a bit for each slot that has an entry */
 	/* leaves: a bit for each entry whose row is killed; see "Dead rows" in src/scan/README */
 	uint32 killed[IVF_MAX_BLOCKS];

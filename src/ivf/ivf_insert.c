@@ -131,7 +131,7 @@ lock_nearest_leaf(IvfStore *store, const float *vector)
 			page_corrupted(store->reader.rel, search->meta.root.block,
 						   "The descent from this root reaches no leaf.");
 		locks_acquire_leaf(store->reader.rel, search->lists[0].block);
-		/* a leaf that has been replaced looks as before, until its segment is reused */
+		/* a leaf that has been replaced looks as before, until its segment is erased */
 		ivf_read_meta(store, &meta);
 		if (meta.nreplaced == search->meta.nreplaced)
 			return search->lists[0];

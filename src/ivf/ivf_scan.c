@@ -246,16 +246,23 @@ add_results(IvfSource *ivf, VectorScan *so)
 	ivf_fetch_targets(ivf->search, leaves);
 	for (const IvfHit *hits = leaves->hits; hits < leaves->hits + leaves->nhits; hits += n)
 	{
+		Segment now;
+		bool may_be_erased;
 		bool valid;
 
 		CHECK_FOR_INTERRUPTS();
 		n = ivf_read_targets(ivf->search, 0, hits, (int) (leaves->hits + leaves->nhits - hits),
 							 tids, distances, &valid);
+		may_be_erased = ivf->search->query.by_vector != NULL &&
+						ivf_segment_open(&ivf->store, hits->segment, 0, &now);
 		for (int i = 0; i < n && valid; i++)
 		{
 			SeenRow *seen;
 			bool found;
 
+			/* the distance of an erased vector could make the scan pass over nearer rows */
+			if (may_be_erased && !ivf_slot_is_live(&now.header, hits[i].slot))
+				continue;
 			ivf_check_tid(&ivf->store, hits->segment.block, &tids[i]);
 			seen = seen_insert(ivf->seen, tids[i], &found);
 			seen->slot = hits[i].slot;

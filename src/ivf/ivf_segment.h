@@ -1,7 +1,7 @@
 /*
  * ivf_segment.h: reads, writes, allocates and frees the segments of lists.
  *
- * A segment may be reused for another list while it is read. So readers copy what they need, and
+ * A segment may be erased or reused while it is read. So readers copy what they need, and
  * then call ivf_segment_is_valid(). Unless a function says otherwise, the caller holds no page
  * lock.
  */
@@ -259,7 +259,10 @@ extern uint32 ivf_new_id(IvfStore *store);
 extern void ivf_segment_allocate(IvfStore *store, const SegmentHeader *header, uint32 nslots,
 								 BlockNumber after, Segment *segment);
 
-/* Frees all pending segments. The caller holds the maintenance lock. */
+/* Erases and frees all pending segments. The caller holds the maintenance lock. */
 extern void ivf_free_pending(IvfStore *store);
+
+/* Like ivf_free_pending(), but also erases the free segments that still have their contents. */
+extern void ivf_erase_unused_segments(IvfStore *store);
 
 #endif /* HNSWC_IVF_SEGMENT_H */

@@ -19,6 +19,7 @@
 #include <math.h>
 
 #include "am/am.h"
+#include "ivf/ivf.h"
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_product.h"
 #include "ivf/ivf_search.h"
@@ -373,8 +374,13 @@ static void
 prepare_parent(Replacement *change, const IvfEntries *entries)
 {
 	SegmentHeader *header = &change->parent.header;
+	uint32 old[IVF_MAX_BLOCKS] = {0};
 	uint32 slot = 0;
 
+	for (int i = 0; i < change->nold; i++)
+		ivf_slots_add(old, change->old[i].slot);
+	if (ivf_centroid_copies(change->store, &change->parent, old))
+		header->split_tried = IVF_DUE;
 	/* before slots are reused, so that readers who know their former entries notice it */
 	header->stamp = ivf_new_id(change->store);
 	ivf_segment_write(change->store, change->parent.ref.block, offsetof(SegmentHeader, stamp),
@@ -386,8 +392,8 @@ prepare_parent(Replacement *change, const IvfEntries *entries)
 		ivf_write_entry(entries, i, &change->parent, slot);
 		ivf_slots_add(header->live, slot);
 	}
-	for (int i = 0; i < change->nold; i++)
-		header->live[change->old[i].slot / BLOCK_ROWS] &= ~(1U << change->old[i].slot % BLOCK_ROWS);
+	for (int b = 0; b < IVF_MAX_BLOCKS; b++)
+		header->live[b] &= ~old[b];
 	header->ninserted += entries->n - Min(entries->n, change->nold);
 }
 

@@ -1,6 +1,6 @@
 /*
- * ivf_vacuum.c: VACUUM of an ivfflat index: removes deleted rows, and replaces the lists that are
- * due.
+ * ivf_vacuum.c: VACUUM of an ivfflat index: removes deleted rows, replaces the lists that are due,
+ * and erases what the rows have left (ivf_erase.c).
  *
  * A row is removed by clearing its bit, and its slot can be reused at once. A scan that has seen
  * the bit may then return the TID of a newer row, which its snapshot does not see.
@@ -29,19 +29,31 @@ typedef struct Deletion
 	double nremoved;
 } Deletion;
 
-/* Clears bits in a segment's header. Returns false if the segment has been reused. */
+/*
+ * Clears bits in a segment's header. If the centroid is a copy of one of these rows, the leaf
+ * becomes due in the same edit. Returns false if the segment has been reused.
+ */
 static bool
-clear_slots(IvfStore *store, ListRef ref, const uint32 *dead)
+clear_slots(IvfStore *store, const Segment *segment, const uint32 *dead)
 {
+	bool is_due = ivf_centroid_copies(store, segment, dead);
 	SegmentHeader *header;
-	Buffer buffer = ivf_segment_lock(store, ref.block, &header);
-	bool valid = header->id == ref.id;
+	Buffer buffer = ivf_segment_lock(store, segment->ref.block, &header);
+	bool valid = header->id == segment->ref.id;
 	uint32 live[IVF_MAX_BLOCKS];
+	PageEdit edit;
 
 	for (int b = 0; b < IVF_MAX_BLOCKS; b++)
 		live[b] = header->live[b] & ~dead[b];
 	if (valid)
-		edit_alone(&store->reader, buffer, header->live, live, sizeof(live));
+	{
+		edit_init(&edit, &store->reader);
+		edit_write(&edit, edit_page(&edit, buffer), header->live, live, sizeof(live));
+		if (is_due)
+			edit_set(&edit, 0, &header->split_tried, Max(header->split_tried, IVF_DUE));
+		edit_commit(&edit);
+		edit_free(&edit);
+	}
 	page_unlock(buffer);
 	return valid;
 }
@@ -69,7 +81,7 @@ delete_in_segment(IvfStore *store, Deletion *deletion, const Segment *segment)
 			deletion->nremoved += rows[slot].position == 0;
 		}
 	}
-	return ndead == 0 || clear_slots(store, segment->ref, dead);
+	return ndead == 0 || clear_slots(store, segment, dead);
 }
 
 /* IvfWalk.visit */
@@ -94,17 +106,6 @@ open_store(IvfStore *store, IndexVacuumInfo *info)
 	store->reader.strategy = info->strategy;
 }
 
-/* Completes a walk under the maintenance lock, so that splits cannot keep it from ending. */
-static void
-walk_without_splits(IvfWalk *walk)
-{
-	Relation index = walk->store->reader.rel;
-
-	locks_acquire_maintenance(index);
-	ivf_walk(walk);
-	locks_release_maintenance(index);
-}
-
 void
 ivf_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 				IndexBulkDeleteCallback callback, void *callback_state)
@@ -117,7 +118,7 @@ ivf_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 	ivf_walk_init(&walk, &store, delete_in_list, &deletion);
 	(void) ivf_walk_once(&walk);
 	/* splits may have copied deleted rows to leaves that the walk has not seen */
-	walk_without_splits(&walk);
+	ivf_walk_without_splits(&walk);
 	stats->tuples_removed += deletion.nremoved;
 }
 
@@ -200,10 +201,12 @@ ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
 	open_store(&cleanup.store, info);
 	cleanup.npages = cleanup.store.ivf->first_block;
 	ivf_walk_init(&walk, &cleanup.store, survey_list, &cleanup);
-	walk_without_splits(&walk);
+	ivf_walk_without_splits(&walk);
 	cleanup.store.reader.strategy = NULL;
 	maintenance_try(info->index, replace_due_lists, &cleanup);
 	table_close(heap, NoLock);
+	cleanup.store.reader.strategy = info->strategy;
+	ivf_erase(&cleanup.store);
 
 	stats->num_index_tuples = statistics.tuples = cleanup.nrows;
 	stats->num_pages = RelationGetNumberOfBlocks(info->index);

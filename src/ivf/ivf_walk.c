@@ -78,3 +78,13 @@ ivf_walk(IvfWalk *walk)
 	while (!ivf_walk_once(walk))
 		CHECK_FOR_INTERRUPTS();
 }
+
+void
+ivf_walk_without_splits(IvfWalk *walk)
+{
+	Relation index = walk->store->reader.rel;
+
+	locks_acquire_maintenance(index);
+	ivf_walk(walk);
+	locks_release_maintenance(index);
+}

@@ -184,6 +184,14 @@ fastscan_encode(const FastScanQuantizer *quantizer, const float *vector, const f
 					  length);
 }
 
+float
+fastscan_scale(const FastScanQuantizer *quantizer, FastScanCode code)
+{
+	float add;
+
+	return get_block_factors(quantizer, code, &add).scale;
+}
+
 void
 fastscan_get_row(const FastScanQuantizer *quantizer, const uint8_t *block, size_t row,
 				 uint8_t *bytes)

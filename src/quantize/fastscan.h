@@ -87,6 +87,9 @@ extern void fastscan_get_row(const FastScanQuantizer *quantizer, const uint8_t *
 extern void fastscan_put_row(const FastScanQuantizer *quantizer, uint8_t *block, size_t row,
 							 const uint8_t *bytes);
 
+/* Returns the `scale` in a code's block, which is roughly proportional to its residual's length. */
+extern float fastscan_scale(const FastScanQuantizer *quantizer, FastScanCode code);
+
 /* A query, prepared for the rows of one centroid. */
 typedef struct FastScanQuery
 {

@@ -131,11 +131,16 @@ apply_fragment(char *target, const char *data, Size size)
 		memcpy(target, data, size);
 }
 
-/* Applies all fragments of a page, in the order in which they were added. */
+/*
+ * Applies all fragments of a page, in the order in which they were added. If they lower pd_lower,
+ * the bytes after it become zeros, as in replay.
+ */
 static void
 apply_delta(Page page, const char *delta, int size)
 {
 	const char *end = delta + size;
+	PageHeader header = (PageHeader) page;
+	LocationIndex old_lower = header->pd_lower;
 
 	while (delta < end)
 	{
@@ -149,6 +154,8 @@ apply_delta(Page page, const char *delta, int size)
 		pg_write_barrier();
 		delta += head[1];
 	}
+	if (header->pd_lower < old_lower)
+		memset((char *) page + header->pd_lower, 0, old_lower - header->pd_lower);
 }
 
 void

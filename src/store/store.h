@@ -312,7 +312,8 @@ extern void edit_write(PageEdit *edit, int page, void *target, const void *data,
 	} while (0)
 /*
  * Applies the changes in the order in which they were added, marks the pages dirty and writes the
- * WAL record. The edit is empty afterwards and can be used again.
+ * WAL record. The edit is empty afterwards and can be used again. Lowering pd_lower fills the bytes
+ * after it with zeros.
  */
 extern void edit_commit(PageEdit *edit);
 /* Frees the memory of an edit. The buffers are the caller's. */

@@ -40,7 +40,7 @@ CREATE VIEW states AS SELECT index, state(index) FROM hnswc_indexes()
 -- an empty index has the meta page, the parameters and, with keys, their root
 SELECT max(bytes) / current_setting('block_size')::int AS pages FROM hnswc_indexes()
 	WHERE table_name = 't'::regclass;
--- the centroids are zero twice, the first row, and the mean of each model
+-- the centroids are zero twice, and the mean of each model
 CALL add(1, 100);
 DELETE FROM t;
 VACUUM t;
@@ -82,7 +82,7 @@ CALL add(1, 300);
 REINDEX INDEX i;
 INSERT INTO t SELECT 0, 0, shifted(0, 2) FROM generate_series(1, 100);
 SELECT state('i');
--- A build of a few rows takes the first one as a centroid.
+-- A build of a few rows makes no centroid of them.
 TRUNCATE t;
 CALL add(1, 5);
 REINDEX INDEX i;
@@ -93,11 +93,14 @@ INSERT INTO t SELECT i, 0, shifted(i, i / 100) FROM generate_series(100, 2000) i
 SELECT details['centroids']::int < 8 AS few FROM hnswc_stats('i');
 DROP TABLE t;
 
--- Rows far from the origin need no copies, because the first one is a centroid.
+-- Rows far from the origin get copies, and are found. After a build they need none.
 CREATE TEMP TABLE t (v vector(64));
 CREATE INDEX i ON t USING hnsw (v vector_l2_ops);
 INSERT INTO t SELECT shifted(i, 0, 64) + array_fill(1e4, '{64}')::vector
 	FROM generate_series(1, 200) i;
+SELECT state('i'), details['vector_bytes'] AS vector_bytes FROM hnswc_stats('i');
+SELECT count(*) AS missed FROM t q WHERE (SELECT v <-> q.v FROM t ORDER BY 1 LIMIT 1) > 0;
+REINDEX INDEX i;
 SELECT state('i'), details['vector_bytes'] AS vector_bytes FROM hnswc_stats('i');
 -- Later rows around the origin take zero at once.
 INSERT INTO t SELECT shifted(i, 0, 64) FROM generate_series(1, 200) i;

@@ -166,9 +166,9 @@ SELECT strategy, returned < 2500 AS few FROM hnswc_last_scan();
 RESET hnswc.filtered_scan;
 RESET ivfflat.probes;
 
--- new rows reuse the space of deleted ones
+-- new rows reuse the space of deleted ones, unless these equal a centroid, as rows with 3 may
 SELECT details['free']::int AS free, pg_relation_size('t_v') AS size FROM hnswc_check('t_v') \gset
-DELETE FROM t WHERE id % 4 = 0 AND v IS NOT NULL;
+DELETE FROM t WHERE id % 4 = 0 AND id % 7 <> 3 AND v IS NOT NULL;
 VACUUM t;
 SELECT index_rows, details['free']::int - :free AS freed FROM hnswc_check('t_v', true);
 INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector FROM generate_series(8, 20000, 8) i;

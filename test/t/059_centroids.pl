@@ -88,7 +88,7 @@ pgbench($primary,
 	'-c', 4, '-t', 100 * $tables)->finish;
 $_->kill_kill foreach @others;
 is($errors =~ s/.*random seed.*\n//gr, '', 'no statement fails while centroids are appended');
-is(sql(q{SELECT count(*) FROM hnswc_indexes() WHERE details['centroids']::int > 3}),
+is(sql(q{SELECT count(*) FROM hnswc_indexes() WHERE details['centroids']::int > 2}),
 	$tables, 'votes have appended some to each index');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('insert'));
 $_->safe_psql('postgres', "SELECT verify('t_' || n, 256) FROM generate_series(0, $tables - 1) n")
@@ -111,13 +111,14 @@ sub insertion
 ### Sessions that have opened the index before
 
 create(64);
-sql(insertion(64, 1, 20));
+# These rows come after the first centroid, so that their codes are precise.
+sql(insertion(64, 21, 60) . ';' . insertion(64, 1, 20));
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('insert'));
 my $finds = 'SELECT i = (SELECT id FROM t ORDER BY v <-> shifted(i, 64) LIMIT 1) AS found';
 my @sessions = map { $_->background_psql('postgres') } $primary, $standby;
 $_->query_safe("BEGIN; DECLARE c CURSOR FOR $finds FROM generate_series(1, 20) i; FETCH c")
 	foreach @sessions;
-sql(insertion(64, 21, 399));
+sql(insertion(64, 61, 399));
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('insert'));
 foreach my $session (@sessions)
 {
@@ -134,9 +135,9 @@ create(64);
 sql(insertion(64, 1, 1));
 hold_lock($primary, 't_v_idx');
 sql("SET lock_timeout = '10s';" . insertion(64, 2, 100));
-is(centroids($primary), 3, 'inserts do not wait for a vote, and cast none meanwhile');
+is(centroids($primary), 2, 'inserts do not wait for a vote, and cast none meanwhile');
 sql("ROLLBACK PREPARED 'hold_lock';" . insertion(64, 101, 199));
-is(centroids($primary), 4, 'they vote again afterwards');
+is(centroids($primary), 3, 'they vote again afterwards');
 
 ### Cancels
 
@@ -149,7 +150,7 @@ sql('CREATE TABLE source AS SELECT i, shifted(i, 2100) v FROM generate_series(0,
 	on_error_stop => 0);
 like($errors, qr/\A(.*statement timeout\n?)+\z/, 'inserts are canceled');
 sql(q{INSERT INTO t TABLE source; SELECT verify('t', 2100)});
-is(centroids($primary), 4, 'the list is as without cancels');
+is(centroids($primary), 3, 'the list is as without cancels');
 
 ### Crashes
 
@@ -165,9 +166,9 @@ my ($wal) =
 	run_command([ 'pg_waldump', '-p', $wal_dir, '-s', $start, '-e', $end, '-r', 'Generic' ]);
 my @records = $wal =~ m{lsn: (\S+),.*?/$file blk}g;
 
-# Each of these is a record. A vote takes the same steps as the first row.
+# Each of these is a record of the first row's vote.
 my @steps =
-	('half of the centroid', 'a page of 1-bit codes', 'a new page', 'the rest', 'the count');
+	('half of the candidate', 'a page of 1-bit codes', 'a new page', 'the rest', 'the count');
 while (my ($number, $step) = each @steps)
 {
 	my $node = PostgreSQL::Test::Cluster->new("crashed_$number");
@@ -176,11 +177,11 @@ while (my ($number, $step) = each @steps)
 		"recovery_target_lsn = '$records[$number]'\nrecovery_target_action = promote");
 	$node->start;
 	$node->poll_query_until('postgres', 'SELECT NOT pg_is_in_recovery()') or die 'no promotion';
-	is(centroids($node), $step eq 'the count' ? 3 : 2, "after $step: the length of the list");
+	is(centroids($node), 2, "after $step: the length of the list");
 	$node->safe_psql(
 		'postgres', q{SELECT verify('t', 2100);
 		INSERT INTO t TABLE source LIMIT 50; SELECT verify('t', 2100)});
-	is(centroids($node), 4, "after $step: the index is sound, and its list grows");
+	is(centroids($node), 3, "after $step: the index is sound, and its list grows");
 	$node->teardown_node;
 	$node->clean_node;
 }

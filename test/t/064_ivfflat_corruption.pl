@@ -271,6 +271,11 @@ add_case(
 	},
 	check => "block $free: The segment is in two chains, but must be in exactly one.",
 	vacuum => 'block 0: The pending segments form a cycle.');
+add_case(
+	'a cycle of free segments',
+	sub { $file->segment($free, 'next_free', $free) },
+	check => "block $free: The segment is in two chains, but must be in exactly one.",
+	vacuum => "block $free: The free segments form a cycle.");
 
 ### Rows
 

@@ -157,8 +157,7 @@ graph_rows_add(GraphBuild *build, const IndexRow *row)
 	NodeId key = rows->key_columns != NULL ? make_key(build, row) : NODE_NONE;
 	uint32 cluster;
 
-	code_encode_against(build->pages->store.quantizer, centroids_of_build(build->pages),
-						row->vector, encoded->code, rows->scratch);
+	code_encode(build->pages->store.quantizer, row->vector, encoded->code, rows->scratch);
 	if (usual_vector_size(layout) > 0)
 		code_encode(build->state->vector_quantizer, row->vector, vector, rows->scratch);
 	else if (layout->vector_size > 0)

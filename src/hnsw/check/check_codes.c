@@ -103,12 +103,15 @@ matches_one_bit(GraphCheck *check, NodeId node, const void *code)
 	return matches;
 }
 
-/* Returns true if an element's slot has been reused since it was copied, as it may on a standby. */
+/*
+ * Returns true if an element has been removed since its slot was copied. Its vector may then have
+ * been erased, or on a standby replaced.
+ */
 static bool
-was_reused(GraphCheck *check, NodeId node, const Slot *copy)
+was_removed(GraphCheck *check, NodeId node, const Slot *copy)
 {
 	return !check_slot_read(check, check->again, node, PAGE_ELEMENT) ||
-		   check->again->slot->generation != copy->generation;
+		   !slot_is_live(check->again->slot) || check->again->slot->generation != copy->generation;
 }
 
 /* Checks that the list has the centroid of an element's code, which may be newer than the check. */
@@ -132,10 +135,10 @@ check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tai
 	if (code_has_centroids(&check->common->state->params.spec))
 		verify_centroid(check, node, code);
 	if (page_has_vectors(check->layout, tail) && !matches_stored(check, node, code, tail) &&
-		!was_reused(check, node, slot))
+		!was_removed(check, node, slot))
 		check_failed(check, node, "The element's code does not match its stored vector.");
 	if (check->layout->one_bit_size > 0 && !matches_one_bit(check, node, code) &&
-		!was_reused(check, node, slot))
+		!was_removed(check, node, slot))
 		check_failed(check, node, "The element's code does not match its 1-bit code at block %u.",
 					 one_bit_place(check->layout, node).block);
 }

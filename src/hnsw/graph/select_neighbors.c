@@ -435,6 +435,9 @@ select_base(GraphSelect *select, const SelectAround *around, float *own)
 /*
  * Returns true if the 1-bit codes of n sorted candidates are precise enough to select from them.
  * `own` is the base's distance from itself.
+ *
+ * Each test takes the lower error of two adjacent candidates. The rows before an index's first
+ * centroid have coarse codes and are candidates of many nodes, but one of them misleads little.
  */
 static bool
 one_bit_suffices(const Candidate *candidates, int n, float own)
@@ -442,8 +445,9 @@ one_bit_suffices(const Candidate *candidates, int n, float own)
 	const Candidate *near = &candidates[TOLD_RANK - 1];
 	const Candidate *median = &candidates[n / 2];
 
-	return n >= TOLD_RANK && near->dist - own > NEAR_DEVIATIONS * near->bound &&
-		   median->dist - own > MEDIAN_DEVIATIONS * median->bound;
+	return n >= TOLD_RANK &&
+		   near->dist - own > NEAR_DEVIATIONS * Min(near[-1].bound, near->bound) &&
+		   median->dist - own > MEDIAN_DEVIATIONS * Min(median[-1].bound, median->bound);
 }
 
 int

@@ -509,10 +509,13 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 	uint64 xid = U64FromFullTransactionId(free_xid);
 	uint64 first = tail->nfree > 0 ? Min(tail->free_xid, xid) : xid;
 	int nfree = tail->nfree;
+	Buffer one_bit_buffer = InvalidBuffer;
 	PageEdit edit;
 
 	edit_init(&edit, reader);
 	edit_page(&edit, buffer);
+	if (kind == PAGE_ELEMENT || kind == PAGE_UPPER)
+		one_bit_buffer = erase_removed_nodes(reader, &edit, buffer);
 	for (uint32 i = 0; i < used; i++)
 	{
 		Slot *slot = page_slot(layout, page, i);
@@ -527,9 +530,12 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 	{
 		edit_set(&edit, 0, &tail->nfree, nfree);
 		edit_set(&edit, 0, &tail->free_xid, first);
-		edit_commit(&edit);
 	}
+	if (edit.pages[0].ndelta > 0)
+		edit_commit(&edit);
 	edit_free(&edit);
+	if (BufferIsValid(one_bit_buffer))
+		page_unlock(one_bit_buffer);
 	*listed = (tail->flags & PAGE_ON_FREE_LIST) || nfree == 0;
 	page_unlock(buffer);
 	return used - nfree;

@@ -218,39 +218,6 @@ may_be_centroid(const float *vector, int dims)
 	return length > 0 && code_can_estimate(length * length);
 }
 
-void
-centroids_begin(PageStore *pages, const float *vector)
-{
-	PageReader *reader = &pages->reader;
-	int dims = reader->state->params.spec.dims;
-	CentroidMeta meta;
-
-	if (!graph_state(reader->state)->has_list || count_loaded(reader) > 0 ||
-		distance_length(code_get_centroid(pages->store.quantizer, 0), dims) != 0)
-		return;
-	vector = as_quantized(pages, vector);
-	if (!may_be_centroid(vector, dims))
-		return;
-	/* no row votes yet, so this can wait only for another first row, whose centroid it needs */
-	locks_acquire_maintenance(reader->rel);
-	meta = centroids_read_meta(reader);
-	if (meta.counts.appended == 0)
-	{
-		write_candidate(pages, &meta, vector);
-		write_counts(pages, (CentroidCounts){.appended = 1});
-	}
-	locks_release_maintenance(reader->rel);
-	centroids_load(reader);
-}
-
-unsigned
-centroids_of_build(const PageStore *pages)
-{
-	return graph_state(pages->reader.state)->has_list && count_loaded(&pages->reader) > 0
-			   ? FIXED_CENTROIDS
-			   : 0;
-}
-
 unsigned
 centroids_choose(const PageStore *pages, const float *vector)
 {
@@ -284,6 +251,9 @@ count_vote(PageStore *pages, const CentroidMeta *meta, const float *vector)
 	}
 	else if (++counts.opponents > OPPONENTS * n)
 	{
+		/* even after a crash, the copy of a row must not count as a mean */
+		if (n > 1)
+			write_counts(pages, (CentroidCounts){.appended = counts.appended});
 		write_candidate(pages, meta, vector);
 		return (CentroidCounts){.appended = counts.appended, .supporters = 1};
 	}
@@ -319,5 +289,44 @@ centroids_vote(PageStore *pages, const float *vector, const ItemPointerData *tid
 	/* a centroid that has just been appended may serve this row already */
 	if (meta.counts.appended == count_loaded(reader))
 		write_counts(pages, count_vote(pages, &meta, vector));
+	locks_release_maintenance(reader->rel);
+}
+
+/* Fills the part of a stored vector with zeros, unless it has only zeros. */
+static void
+erase_part(PageReader *reader, VectorPart part)
+{
+	static const PGAlignedBlock zeros;
+	Buffer buffer = page_lock(reader->rel, part.block, PAGE_PARAMS, BUFFER_LOCK_EXCLUSIVE);
+	char *bytes = BufferGetPage(buffer) + part.offset;
+
+	if (memcmp(bytes, zeros.data, part.size) != 0)
+		edit_alone(reader, buffer, bytes, zeros.data, part.size);
+	page_unlock(buffer);
+}
+
+void
+centroids_erase_candidate(PageStore *pages)
+{
+	PageReader *reader = &pages->reader;
+	const CodeSpec *spec = &reader->state->params.spec;
+	CentroidMeta meta;
+	VectorPart part;
+
+	if (!graph_state(reader->state)->has_list)
+		return;
+	locks_acquire_maintenance(reader->rel);
+	meta = centroids_read_meta(reader);
+	/* without supporters, an interrupted vote may have left a copy */
+	if (meta.counts.supporters <= 1 && meta.counts.appended < MAX_APPENDED_CENTROIDS)
+	{
+		if (meta.counts.supporters > 0)
+			write_counts(pages, (CentroidCounts){.appended = meta.counts.appended});
+		for (uint32 done = 0;
+			 (part = find_part(spec, &meta, meta.counts.appended, done)).size > 0 &&
+			 part.block != 0;
+			 done += part.size)
+			erase_part(reader, part);
+	}
 	locks_release_maintenance(reader->rel);
 }

@@ -3,6 +3,7 @@
  *
  *   slot.[ch]           pins and locks slots, and reports corrupted ones
  *   alloc.c             allocates and frees slots and vector space
+ *   erase.c             overwrites the codes and copies of removed nodes
  *   vectors.c           vector stream
  *   one_bit_codes.c     1-bit codes of nodes, on pages of their own
  *   read.c              GraphStore on pages: reads nodes and estimates their distances
@@ -79,10 +80,10 @@ extern void alloc_reserved_slot(PageReader *reader, PageEdit *edit, BlockNumber 
 								SlotPlace *place);
 
 /*
- * Frees the dead slots and empty lists of duplicates on a page. Returns the number of slots that
- * are still in use. The slots may be reused when all transactions before `free_xid` have ended; no
- * page may refer to them any more. Clears *listed if alloc_list_page() has to be called. The caller
- * holds no page lock.
+ * Erases and frees the dead slots of a page, and frees its empty lists of duplicates. Returns the
+ * number of slots that are still in use. The slots may be reused when all transactions before
+ * `free_xid` have ended; no page may refer to them any more. Clears *listed if alloc_list_page()
+ * has to be called. The caller holds no page lock.
  */
 extern int alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind,
 							FullTransactionId free_xid, bool *listed);
@@ -135,6 +136,16 @@ element_vector(const PageLayout *layout, Page page, NodeId element)
 extern void vector_write(PageReader *reader, uint64 position, const void *data);
 /* Copies a vector of layout.vector_size bytes to `data`. */
 extern void vector_read(PageReader *reader, uint64 position, void *data);
+
+/* erase.c */
+
+/*
+ * Erases the dead and free nodes of an element or upper page, which is the only page of `edit`.
+ * Their copies are erased at once, and their codes and 1-bit codes by the edit. No live node may
+ * link to them. Returns the buffer of the 1-bit codes, which the caller unlocks after the commit,
+ * or InvalidBuffer.
+ */
+extern Buffer erase_removed_nodes(PageReader *reader, PageEdit *edit, Buffer buffer);
 
 /* one_bit_codes.c */
 
@@ -225,6 +236,7 @@ extern void page_store_read_ahead(PageStore *pages, const struct NodeSet *set, B
 typedef struct ElementRef
 {
 	bool valid; /* false: the element was removed, and its slot perhaps reused */
+	NodeId node;
 	NodeRow row;
 	NodeId key;    /* the element's key, if the index has key columns */
 	uint64 vector; /* position of its vector, see vectors.c */
@@ -239,8 +251,8 @@ extern void page_store_elements(PageReader *reader, const CodeQuery *query,
 								const Candidate *candidates, int n, ElementRef *refs);
 /*
  * Replaces the distances of elements by those of their vectors in the index (vectors.c). `query`
- * was made by the vector quantizer. `scratch` has layout.vector_size bytes. The caller holds no
- * page lock.
+ * was made by the vector quantizer. `scratch` has layout.vector_size bytes. Elements that have
+ * been removed meanwhile become invalid. The caller holds no page lock.
  */
 extern void vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
 						   void *scratch);
@@ -266,14 +278,12 @@ extern void centroids_load(PageReader *reader);
 extern CentroidMeta centroids_read_meta(PageReader *reader);
 /* Returns the i-th appended centroid, from 0, or after them the candidate. Allocates it. */
 extern float *centroids_read(PageReader *reader, const CentroidMeta *meta, uint32 i);
-/* Appends a row's vector if the list has only zero: the data may be far from the origin. */
-extern void centroids_begin(PageStore *pages, const float *vector);
-/* Returns the number of the one centroid that a build uses: that of centroids_begin(), or 0. */
-extern unsigned centroids_of_build(const PageStore *pages);
 /* Returns the number of the centroid for the code of an inserted vector. */
 extern unsigned centroids_choose(const PageStore *pages, const float *vector);
 /* Lets a few of the new elements vote for the next centroid. Never waits for another vote. */
 extern void centroids_vote(PageStore *pages, const float *vector, const ItemPointerData *tid);
+/* Erases the candidate if it is the copy of one row. Waits for a running vote. */
+extern void centroids_erase_candidate(PageStore *pages);
 
 /* l2_links.c */
 

@@ -6,8 +6,8 @@
  * hnsw/hnsw_format.h describes where an element's 1-bit code is.
  *
  * A 1-bit code is written in the edit that creates its element, and does not change while the slot
- * is in use. It does not tell whether the element still exists: the code of a free slot is that of
- * its last element, and that of a slot that is being reused may be torn.
+ * is in use. It does not tell whether the element still exists: the code of a free slot is zero,
+ * and that of a slot that is being erased or reused may be torn.
  *
  * Locks: the exclusive lock of a page for writing, which is taken after all other page locks.
  * Readers take none, except the share lock during recovery.

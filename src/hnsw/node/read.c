@@ -503,7 +503,11 @@ page_store_elements(PageReader *reader, const CodeQuery *query, const Candidate 
 		ref->key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
 		ref->dist =
 			query == NULL ? candidates[i].dist : code_exact_distance(query, slot_code(slot));
-		ref->vector = element_vector(layout, BufferGetPage(buffer), candidates[i].node);
+		ref->node = candidates[i].node;
+		ref->vector = element_vector(layout, BufferGetPage(buffer), ref->node);
+		/* vacuum marks a node as dead before it erases its code */
+		pg_read_barrier();
+		ref->valid &= slot_is_live(slot);
 		reader_unpin(reader, buffer);
 	}
 }

@@ -5,7 +5,7 @@
  * A position in the stream is a number of bytes: block number * PAGE_STREAM_SIZE + offset within
  * the page's part of the stream. A vector may continue on the next block.
  *
- * A vector is written before its slot becomes live, and does not change while the slot is in use.
+ * A vector is written before its slot becomes live, and does not change while the slot is live.
  * So a pin is enough to read it.
  *
  * Locks: the exclusive lock of one vector page at a time, for writing. It is taken after the locks
@@ -64,6 +64,26 @@ vector_read(PageReader *reader, uint64 position, void *data)
 	}
 }
 
+/* Returns true if an element is live. The caller has just read its slot. */
+static bool
+is_still_live(PageReader *reader, NodeId node)
+{
+	const PageLayout *layout = reader_layout(reader);
+	PageView view = {0};
+	uint8 state;
+	Slot *slot;
+
+	pg_read_barrier();
+	do
+	{
+		slot = page_slot(layout, view_page(reader, &view, node_block(layout, node), PAGE_ELEMENT),
+						 node_slot(layout, node));
+		state = slot->state;
+	} while (!view_confirms(reader, &view, &state, &slot->state, sizeof(state)));
+	view_close(reader, &view);
+	return slot_is_live(&(Slot){.state = state});
+}
+
 void
 vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
 			   void *scratch)
@@ -93,5 +113,7 @@ vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements,
 			continue;
 		vector_read(reader, elements[i].vector, scratch);
 		elements[i].dist = code_exact_distance(query, scratch);
+		/* the distance of an erased vector could make the scan pass over nearer rows */
+		elements[i].valid = is_still_live(reader, elements[i].node);
 	}
 }
