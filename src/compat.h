@@ -446,6 +446,23 @@ typedef struct BitmapPages
 #define PATH_DISABLE(path) ((void) (path))
 #endif
 
+/* The number of a path's nodes that settings have disabled. Before 18 they are part of the cost. */
+#if PG_VERSION_NUM >= 180000
+#define PATH_DISABLED_NODES(path) ((path)->disabled_nodes)
+#else
+#define PATH_DISABLED_NODES(path) 0
+#endif
+
+/* Raises an error if old_snapshot_threshold has let VACUUM remove rows that a snapshot may see. */
+#if PG_VERSION_NUM >= 170000
+#define CHECK_SNAPSHOT_AGE(snapshot, table) ((void) 0)
+#else
+#define CHECK_SNAPSHOT_AGE(snapshot, table)                               \
+	(old_snapshot_threshold >= 0 && !XLogRecPtrIsInvalid((snapshot)->lsn) \
+		 ? TestForOldSnapshot_impl(snapshot, table)                       \
+		 : (void) 0)
+#endif
+
 /* Gives a path the disabled nodes of its child. Before 18 they are part of the cost. */
 #if PG_VERSION_NUM >= 180000
 #define PATH_INHERIT_DISABLED(path, child) ((path)->disabled_nodes = (child)->disabled_nodes)

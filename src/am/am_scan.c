@@ -15,10 +15,12 @@
 
 #include "access/relscan.h"
 #include "am/am.h"
+#include "compat.h"
 #include "index/column/catalog.h"
 #include "pgstat.h"
 #include "query/hidden_rows.h"
 #include "scan/scan.h"
+#include "storage/bufmgr.h"
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
 
@@ -93,6 +95,8 @@ hnswgettuple(IndexScanDesc scan, ScanDirection dir)
 	}
 	found = scan_next_row(so);
 	Assert(CurrentMemoryContext == cxt);
+	/* after the search, because VACUUM may have removed rows while it ran */
+	CHECK_SNAPSHOT_AGE(scan->xs_snapshot, scan->heapRelation);
 	scan->xs_recheck = false;
 	scan->xs_recheckorderby = false;
 	counters_leave(&so->counters, &call);

@@ -40,6 +40,7 @@
 #include "planner/cost.h"
 #include "planner/filtered/filtered.h"
 #include "planner/key_paths.h"
+#include "planner/limit.h"
 #include "planner/path_use.h"
 #include "planner/path.h"
 #include "planner/replan.h"
@@ -333,17 +334,18 @@ decide_use(PlannerInfo *root, IndexPath *path)
 		return PATH_NEVER;
 	*distance = *linitial_node(OpExpr, path->indexorderbys);
 	path->indexorderbys = list_make1(distance);
+	limit_ignore_offset(root);
 	use = path_use(root, path);
 	unindexed_mark_excluded(root, path->indexinfo->rel, distance);
 	if (!repeatable_filter(root, &path->path))
 		left_out_mark(distance, LEFT_OUT_VOLATILE_FILTER);
 	/*
 	 * These flags make the scan check for newly inserted null or zero vectors, ignore settings such
-	 * as hnsw.max_scan_tuples, or leave the filter to the executor. A parallel worker would not get
-	 * them: they are stored in the operator's `location`, which is lost in a serialized plan.
+	 * as hnsw.max_scan_tuples, or tell how to use the filter. A parallel worker would not get them:
+	 * they are stored in the operator's `location`, which is lost in a serialized plan.
 	 */
-	if (left_out_marks(distance) &
-		(LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO | LEFT_OUT_NO_LIMITS | LEFT_OUT_VOLATILE_FILTER))
+	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO | LEFT_OUT_NO_LIMITS |
+									LEFT_OUT_VOLATILE_FILTER | LEFT_OUT_FILTER_HAS_PREDICATE))
 		path->path.parallel_safe = false;
 	return use;
 }
@@ -452,6 +454,13 @@ path_cost_at_limit(const PlannerInfo *root, const Path *path)
 
 	Assert(path->startup_cost <= path->total_cost);
 	return path->startup_cost + (path->total_cost - path->startup_cost) * fraction;
+}
+
+void
+path_cap_cost(const PlannerInfo *root, Path *path, Cost most)
+{
+	if (path_cost_at_limit(root, path) > most)
+		path->startup_cost = path->total_cost = most;
 }
 
 void

@@ -24,4 +24,7 @@ extern Cost path_cost_at_limit(const PlannerInfo *root, const Path *path);
  */
 extern bool path_is_filter_indexed(const IndexOptInfo *info);
 
+/* If path_cost_at_limit() exceeds `most`, sets both costs of the path to that. */
+extern void path_cap_cost(const PlannerInfo *root, Path *path, Cost most);
+
 #endif /* HNSWC_COST_H */

@@ -1,5 +1,5 @@
 /*
- * generic_plan.c: finds searches that should be planned for each execution.
+ * generic_plan.c: decides whether a prepared search should be planned once or for each execution.
  *
  * After five executions of a prepared statement, PostgreSQL changes to a generic plan if that seems
  * cheaper. For a search it often does, because default estimates let many rows pass. This is
@@ -16,6 +16,9 @@
  * Such a plan is charged for reading the table. But the cost of a statement also decides about JIT
  * compilation, which takes longer than most searches. So the charge is added only at the top of the
  * statement, where no join can multiply it any more, and it stops short of the thresholds for JIT.
+ *
+ * A search whose plan does not depend on the values gets a cap on its cost instead, so that the
+ * generic plan wins.
  */
 #include "postgres.h"
 
@@ -28,9 +31,16 @@
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/planner.h"
+#include "planner/cost.h"
+#include "planner/filtered/filtered.h"
+#include "planner/generic_plan.h"
 #include "planner/prefer_search.h"
+#include "planner/searches.h"
 #include "query/chain.h"
+#include "query/comparison.h"
 #include "query/expression.h"
+#include "scan/scan.h"
+#include "scan/strategy.h"
 #include "utils/lsyscache.h"
 
 /*
@@ -38,6 +48,94 @@
  * the planner adds later, such as the Materialize of a scrollable cursor.
  */
 #define MAX_JIT_FRACTION 0.9
+/*
+ * Cost, in operators, that PostgreSQL's plan cache adds to a custom plan of one table for planning
+ * it; see cached_plan_cost().
+ */
+#define PLANNING_OPERATORS 2000
+
+/* An IsColumn callback that accepts only the first column that it gets. `arg` points to a Var *. */
+static bool
+is_first_column(Node *expr, void *arg)
+{
+	Node **first = arg;
+
+	while (IsA(expr, RelabelType))
+		expr = (Node *) ((RelabelType *) expr)->arg;
+	if (*first == NULL && IsA(expr, Var))
+		*first = expr;
+	return equal(expr, *first);
+}
+
+/*
+ * Returns true if a table's filter is cheap, is a range or a value of a single column, and depends
+ * on unknown parameters.
+ */
+static bool
+has_simple_filter(const RelOptInfo *rel)
+{
+	Node *column = NULL;
+	bool has_param = false;
+	Comparison found;
+	ListCell *cell;
+
+	foreach (cell, rel->baserestrictinfo)
+	{
+		if (!comparison_find((Node *) lfirst_node(RestrictInfo, cell)->clause, is_first_column,
+							 &column, &found) ||
+			found.is_array || !expr_is_fixed(found.value) ||
+			!op_in_opfamily(found.opno, expr_default_order(column)))
+			return false;
+		has_param |= expr_has_param(found.value, PARAM_EXTERN);
+	}
+	return has_param && filter_cost_of_row(rel->baserestrictinfo) <= MAX_CHEAP_FILTER_COST;
+}
+
+/*
+ * Returns a cap on the cost of a search in a generic plan.
+ *
+ * The plan cache uses a generic plan only if it is cheaper than planning and running the custom
+ * plans. A scan with a simple filter is the same in both and chooses its strategy at run time, so
+ * only the estimates make their costs differ. With this cap, the generic plan wins, unless it is
+ * charged, or has many scans of partitions that the custom plans prune.
+ *
+ * Returns INFINITY for all other scans, which the values of parameters may make faster: PostgreSQL
+ * hashes only constant arrays, and estimates decide which of several indexes is read first.
+ */
+static Cost
+cost_for_plan_cache(const Path *path)
+{
+	OpExpr *distance;
+	const IndexOptInfo *index = filtered_path_index(path, &distance);
+	Cost cost = 0;
+	ListCell *cell;
+
+	if (index != NULL)
+		return has_simple_filter(path->parent) && !handler_kind(index)->scan->needs_estimates
+				   ? PLANNING_OPERATORS * cpu_operator_cost
+				   : INFINITY;
+	/* a partition that is sorted */
+	if (search_table_rows(path) == 0)
+		return path->total_cost;
+	foreach (cell, search_inputs(path))
+		cost += cost_for_plan_cache(lfirst(cell));
+	return cost;
+}
+
+/* Returns true if a statement reads only one table, so that its plan is nothing but the search. */
+static bool
+reads_one_table(const PlannerInfo *root)
+{
+	return root->parent_root == NULL && root->glob->subplans == NIL &&
+		   bms_membership(root->all_baserels) == BMS_SINGLETON;
+}
+
+void
+generic_plan_favor(const PlannerInfo *root, Path *search)
+{
+	if (search != NULL && reads_one_table(root))
+		path_cap_cost(root, search, cost_for_plan_cache(search));
+}
 
 /* Returns true if the values of parameters may decide whether an index supports a condition. */
 static bool

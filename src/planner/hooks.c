@@ -24,6 +24,7 @@
 #include "planner/cost.h"
 #include "planner/prefer_search.h"
 #include "planner/filtered/filtered.h"
+#include "planner/generic_plan.h"
 #include "planner/join/join.h"
 #include "planner/key_paths.h"
 #include "planner/path.h"
@@ -67,23 +68,34 @@ static Oid only_index = InvalidOid;
 static uint64 nsearchable = 0;
 
 /*
- * A PlanVisitor for a statement that was rewritten so that it can use vector indexes. As written,
- * the statement may have been answered by a sort, and the rewrite must not shorten its result. So
- * our index scans are told to ignore settings such as hnsw.max_scan_tuples. pgvector's scans cannot
- * be told that: for them *may_lose_rows is set, and the caller plans the original statement
- * instead.
+ * Tree walker for a statement that was rewritten so that it can use vector indexes. As written, the
+ * statement may have been answered by a sort, and the rewrite must not shorten its result. So its
+ * distances get a mark, which their paths inherit: ignore settings such as hnsw.max_scan_tuples.
+ */
+static bool
+mark_distances(Node *node, void *unused)
+{
+	DistanceCall call;
+
+	if (node != NULL && IsA(node, Query))
+		return query_tree_walker((Query *) node, mark_distances, NULL, 0);
+	if (node != NULL && IsA(node, OpExpr) && distance_call(node, &call))
+		left_out_mark((OpExpr *) node, LEFT_OUT_NO_LIMITS);
+	return expression_tree_walker(node, mark_distances, NULL);
+}
+
+/*
+ * A PlanVisitor that sets *found if a node is a search of pgvector's index, which knows no marks
+ * and may lose rows.
  */
 static void
-check_rewritten_scan(Plan **plan, void *may_lose_rows)
+find_other_search(Plan **plan, void *found)
 {
 	const IndexScan *scan = (const IndexScan *) *plan;
 
-	if (!IsA(scan, IndexScan) || !expr_has_distance((Node *) scan->indexorderbyorig))
-		return;
-	if (handler_owns_oid(scan->indexid))
-		left_out_mark(linitial(scan->indexorderbyorig), LEFT_OUT_NO_LIMITS);
-	else
-		*(bool *) may_lose_rows = true;
+	if (IsA(scan, IndexScan) && expr_has_distance((Node *) scan->indexorderbyorig) &&
+		!handler_owns_oid(scan->indexid))
+		*(bool *) found = true;
 }
 
 /* Rewrites a statement with distances so that it can use indexes, and plans it. */
@@ -104,13 +116,19 @@ rewrite_and_plan(PLANNER_PARAMETERS)
 	if (inlined == NULL && !chain_in_query(parse))
 		return plan(PLANNER_ARGUMENTS(parse));
 	written = copyObject(parse);
-	rewrite_queries(parse, params != NULL);
+	/* a Gather runs the scalar subqueries of its plan in advance, whether they are needed or not */
+	if (rewrite_queries(parse, params != NULL).needs_lazy_subqueries)
+		cursor_options &= ~CURSOR_OPT_PARALLEL_OK;
 	is_rewritten = !equal(parse, written);
+	if (is_rewritten)
+		(void) mark_distances((Node *) parse, NULL);
+	if (hnsw_filtered_scan != FILTERED_SCAN_OFF)
+		rewrite_policies(parse);
 	stmt = shard_plan(PLANNER_ARGUMENTS(parse), plan);
 	if (stmt == NULL)
 		stmt = plan(PLANNER_ARGUMENTS(parse));
 	if (is_rewritten)
-		plan_walk(stmt, check_rewritten_scan, &may_lose_rows);
+		plan_walk(stmt, find_other_search, &may_lose_rows);
 	if (may_lose_rows)
 		stmt = plan(PLANNER_ARGUMENTS(written));
 	if (inlined != NULL)
@@ -158,6 +176,7 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 	if (enable_indexscan && rte->rtekind == RTE_RELATION && !rte->inh && rte->tablesample == NULL &&
 		!IS_DUMMY_REL(rel))
 	{
+		thresholds_prepare(root, rel);
 		if (hnsw_rewrite)
 			paths_add(root, rel);
 		filtered_paths_add(root, rel);
@@ -218,7 +237,10 @@ create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input
 		score_add_to_order(root, output);
 	if (stage == UPPERREL_ORDERED || (stage == UPPERREL_WINDOW && root->parse->sortClause == NIL &&
 									  root->parse->distinctClause == NIL))
-		prefer_search(root, input, output);
+	{
+		generic_plan_favor(root, prefer_search(root, input, output));
+		pages_choose_path(root, output);
+	}
 	if (stage == UPPERREL_FINAL && root->parent_root == NULL)
 		generic_plan_charge(root, output);
 }
@@ -235,6 +257,7 @@ describe_indexes(REL_INFO_PARAMETERS)
 {
 	ListCell *cell;
 
+	tenant_indexes_restrict(root, rel);
 	if (OidIsValid(only_index))
 		foreach (cell, rel->indexlist)
 		{

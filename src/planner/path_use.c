@@ -4,12 +4,12 @@
  * The planner assumes that an ordered path returns all rows of the table. But a vector index leaves
  * out nulls and, for cosine, zero vectors. If such rows may exist, path_use() decides:
  *
- *   - A query level with a LIMIT, or a cursor, takes the nearest rows and stops, so it may use the
- *     index. If fewer rows have a vector than the LIMIT asks for, a scan with a filter adds the
- *     others. Without a filter the result is short, as with pgvector. If the planner expects a
- *     short result, the path is a last resort.
+ *   - A query level with a LIMIT takes the nearest rows and stops, so it may use the index. If
+ *     fewer rows have a vector than the LIMIT asks for, the scan adds the others from the table. If
+ *     it cannot read the table, the path is a last resort. The scan of an index with key columns
+ *     adds none, and is a last resort if the planner expects a short result.
  *   - For a level that sorts all its rows and does not stop, the path is a last resort. A sort is
- *     complete and cheaper.
+ *     complete and cheaper. That includes a cursor, which may be read to its end.
  *   - Some operations look at more rows than the nearest ones: window functions that see later rows
  *     (count(*) OVER (), ntile), WITH TIES, DISTINCT and grouping. Missing rows would make their
  *     results wrong even for the rows that are there. They never get the path, unless they look
@@ -24,25 +24,33 @@
  * operations that look at more than the nearest rows then never get the path. Nor does any query
  * that can use an exact index instead.
  *
- * postgres_fdw sends each query as a cursor, so the other server assumes that the query stops
- * early. Only this server knows whether that is true: see path_use_foreign().
+ * postgres_fdw sends each query as a cursor. Without a LIMIT, that is exact if the other server has
+ * hnswc with default settings, but not if it has pgvector: see path_use_foreign().
  */
 #include "postgres.h"
 
 #include <limits.h>
 
 #include "access/genam.h"
+#include "access/table.h"
+#include "access/tableam.h"
 #include "am/am.h"
+#include "index/column/definition.h"
 #include "library.h"
+#include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/tlist.h"
+#include "parser/parsetree.h"
+#include "planner/limit.h"
 #include "planner/path.h"
 #include "planner/path_use.h"
+#include "planner/replan.h"
 #include "planner/searches.h"
 #include "planner/unindexed_rows.h"
 #include "query/chain.h"
 #include "query/expression.h"
 #include "query/left_out.h"
+#include "query/order.h"
 #include "scan/strategy.h"
 #include "utils/lsyscache.h"
 
@@ -57,26 +65,9 @@ bool
 path_use_takes_few(const PlannerInfo *root, double rows)
 {
 	bool has_limit =
-		root->tuple_fraction >= 1 || (root->tuple_fraction > 0 && root->parse->limitCount != NULL);
+		root->tuple_fraction >= 1 || (root->tuple_fraction > 0 && order_has_limit(root->parse));
 
 	return has_limit && Max(root->tuple_fraction, EXPECTED_LIMIT) * MIN_ROWS_PER_RESULT <= rows;
-}
-
-/*
- * Returns true if a query level is not read to its end, because of its own LIMIT, the LIMIT of the
- * outer query, or a cursor.
- */
-static bool
-is_stopped(const PlannerInfo *root)
-{
-	if (root->tuple_fraction <= 0)
-		return false;
-	/*
-	 * A fraction below 1 may be only the planner's guess for a subquery in an expression. Trust it
-	 * if it comes from a LIMIT, from a cursor at the top level, or unchanged from the outer query.
-	 */
-	return root->parse->limitCount != NULL || root->query_level == 1 || root->tuple_fraction >= 1 ||
-		   (root->parent_root != NULL && root->tuple_fraction == root->parent_root->tuple_fraction);
 }
 
 /* Returns true if the rows of a query level keep the order in which its tables return them. */
@@ -166,7 +157,7 @@ looks_at_all(const PlannerInfo *root)
 
 	if (!grouped && query->distinctClause == NIL && !query->hasWindowFuncs)
 		return false;
-	return !is_stopped(root) || !keeps_order(root) || (grouped && root->group_pathkeys == NIL) ||
+	return !limit_stops(root) || !keeps_order(root) || (grouped && root->group_pathkeys == NIL) ||
 		   (query->hasWindowFuncs && !windows_look_back(query));
 }
 
@@ -224,11 +215,48 @@ has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
 			 root->limit_tuples > 0 && 2 * root->limit_tuples <= index->tuples);
 }
 
+/* Returns true if a table uses the heap's access method, whose pages a scan can read itself. */
+static bool
+is_heap(const PlannerInfo *root, const RelOptInfo *rel)
+{
+	Relation table = table_open(planner_rt_fetch(rel->relid, root)->relid, NoLock);
+	bool yes = table->rd_tableam == GetHeapamTableAmRoutine();
+
+	table_close(table, NoLock);
+	return yes;
+}
+
 /*
- * Returns true if the path's scan, when the index runs out of rows, can fetch those without a
- * vector from the table, so that the result is complete. Also requires a filter and a small LIMIT:
- * only then is the index scan worth trying although the planner expects it to run out, because many
- * more rows may pass than estimated.
+ * Returns true if the path's index has all rows, or if its scan can read the others from the table.
+ * A scan must not evaluate a predicate with user code. For such an index, this function makes the
+ * plan keep the conditions that imply the predicate, and marks the path.
+ */
+static bool
+allow_adding_rows(PlannerInfo *root, const IndexPath *path)
+{
+	IndexOptInfo *index = path->indexinfo;
+	OpExpr *distance = linitial_node(OpExpr, path->indexorderbys);
+	/* the plan does not rely on the answer, so its marks are discarded */
+	OpExpr unmarked = *distance;
+
+	if (!enable_indexscan || unindexed_none(root, index, &unmarked, true, true))
+		return true;
+	if (!is_heap(root, index->rel) || !path_may_read_rows(root, path))
+		return false;
+	if (index->indpred == NIL || expr_is_built_in((Node *) definition_predicate(index->indexoid)))
+		return true;
+	if (!repeatable_filter(root, &path->path))
+		return false;
+	/* PostgreSQL would leave out the conditions that follow from the predicate */
+	index->indrestrictinfo = index->rel->baserestrictinfo;
+	left_out_mark(distance, LEFT_OUT_FILTER_HAS_PREDICATE);
+	return true;
+}
+
+/*
+ * Returns true if a scan that runs out of rows will add those without a vector, and the LIMIT is
+ * small. The scan is then worth trying although the planner expects it to run out, because many
+ * more rows may pass the filter than estimated.
  */
 static bool
 adds_unindexed_rows(PlannerInfo *root, const IndexPath *path)
@@ -236,8 +264,7 @@ adds_unindexed_rows(PlannerInfo *root, const IndexPath *path)
 	const IndexOptInfo *index = path->indexinfo;
 
 	return path_use_takes_few(root, index->rel->tuples) && index->rel->baserestrictinfo != NIL &&
-		   handler_vector_column(index) == 0 && index->indpred == NIL &&
-		   path_may_read_rows(root, path) && !path_use_may_end_early(path);
+		   handler_vector_column(index) == 0 && !path_use_may_end_early(path);
 }
 
 /*
@@ -276,18 +303,24 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	 */
 	bool at_last = at_all || is_grouped(root) || has_last_ties(root, index);
 	bool for_nulls = unindexed_nulls_wanted(index, linitial(distance->args));
-	bool to_end = !is_stopped(root) || !is_limit_met(root, index);
+	bool is_stopped = limit_stops(root);
+	bool to_end = !is_stopped || !is_limit_met(root, index);
+	bool loses_rows = handler_vector_column(index) == 0 && !allow_adding_rows(root, path);
 
 	Assert(handler_owns_index(index));
 	if (path_use_is_nullable_side(root, index->rel) || has_exact_rival(index, distance->opno))
 		return PATH_NEVER;
-	if (!at_last && !for_nulls && !to_end)
+	if (!at_last && !for_nulls && !to_end && !loses_rows)
 		return PATH_FREE;
 	if ((at_last && (!handler_kind(index)->has_high_recall || has_limits(index, INT_MAX))) ||
 		!unindexed_none(root, index, distance, at_last || for_nulls, at_last))
 		return PATH_NEVER;
-	if (at_all || (to_end && !handler_kind(index)->has_high_recall &&
-				   !path_use_takes_few(root, index->rel->tuples)))
+	if (at_all || loses_rows ||
+		(to_end && !handler_kind(index)->has_high_recall &&
+		 !path_use_takes_few(root, index->rel->tuples)))
+		return PATH_LAST_RESORT;
+	/* a cursor's scan returns its first rows before it has found all, and drops nearer ones */
+	if (!is_stopped && root->tuple_fraction > 0 && !handler_kind(index)->is_exact)
 		return PATH_LAST_RESORT;
 	if (!to_end || unindexed_none(root, index, distance, true, true))
 		return PATH_FREE;
@@ -314,7 +347,7 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 	ListCell *cell;
 
 	if (rel->fdwroutine == NULL || !this_library->plans_foreign_tables ||
-		(is_stopped(root) && !looks_at_all(root) && !path_use_is_nullable_side(root, rel)))
+		(limit_stops(root) && !looks_at_all(root) && !path_use_is_nullable_side(root, rel)))
 		return;
 	if (IS_UPPER_REL(rel))
 	{

@@ -22,6 +22,14 @@ extern void hooks_init(void);
  */
 extern void hooks_use_only(Oid index);
 
+/* pages.c */
+
+/*
+ * If `output` has a search among several paths, keeps only the path that is cheapest for the first
+ * page. `output` is the last upper relation that sorts the rows of a query level.
+ */
+extern void pages_choose_path(PlannerInfo *root, RelOptInfo *output);
+
 /* pgvector_indexes.c */
 
 /*
@@ -36,6 +44,22 @@ extern void pgvector_hide_replaced(const RelOptInfo *rel, const IndexOptInfo *ow
  * of both. Call it after this extension's paths have been added.
  */
 extern void pgvector_choose_paths(PlannerInfo *root, RelOptInfo *rel);
+
+/* tenant_indexes.c */
+
+/*
+ * If row-level security policies fix the key columns of a vector index, removes the table's indexes
+ * for the same distance that lack one of these columns from rel->indexlist.
+ */
+extern void tenant_indexes_restrict(PlannerInfo *root, RelOptInfo *rel);
+
+/* thresholds.c */
+
+/*
+ * If a table has a threshold on a distance among its conditions, changes and marks them in place,
+ * so that a scan can end at the threshold even if no row passes the other conditions.
+ */
+extern void thresholds_prepare(PlannerInfo *root, RelOptInfo *rel);
 
 /* unused_distance.c */
 

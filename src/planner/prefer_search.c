@@ -11,8 +11,6 @@
  */
 #include "postgres.h"
 
-#include <math.h>
-
 #include "am/am.h"
 #include "jit/jit.h"
 #include "nodes/nodeFuncs.h"
@@ -28,12 +26,8 @@
 #include "planner/replan.h"
 #include "planner/searches.h"
 #include "planner/standard_paths.h"
-#include "query/comparison.h"
 #include "query/expression.h"
-#include "scan/filter.h"
-#include "scan/scan.h"
 #include "scan/strategy.h"
-#include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
 
 /*
@@ -65,11 +59,6 @@
  * competing path's cost.
  */
 #define PREFERRED_FACTOR 0.95
-/*
- * Cost, in operators, that PostgreSQL's plan cache adds to a custom plan of one table for planning
- * it; see cached_plan_cost().
- */
-#define PLANNING_OPERATORS 2000
 
 /*
  * Returns true if an index condition compares a key column with a value that is unknown at planning
@@ -287,87 +276,13 @@ sort_ties(PlannerInfo *root, Path *search, RelOptInfo *output)
 										   root->upper_targets[UPPERREL_ORDERED]);
 }
 
-/* Returns the greatest cost of a search: JIT compilation takes longer than most of them. */
-static Cost
-cost_without_jit(void)
+void
+prefer_no_jit(Path *search)
 {
-	return jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
-}
+	Cost most = jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
 
-/* An IsColumn callback that accepts only the first column that it gets. `arg` points to a Var *. */
-static bool
-is_first_column(Node *expr, void *arg)
-{
-	Node **first = arg;
-
-	while (IsA(expr, RelabelType))
-		expr = (Node *) ((RelabelType *) expr)->arg;
-	if (*first == NULL && IsA(expr, Var))
-		*first = expr;
-	return equal(expr, *first);
-}
-
-/*
- * Returns true if a table's filter is cheap, is a range or a value of a single column, and depends
- * on unknown parameters.
- */
-static bool
-has_simple_filter(const RelOptInfo *rel)
-{
-	Node *column = NULL;
-	bool has_param = false;
-	Comparison found;
-	ListCell *cell;
-
-	foreach (cell, rel->baserestrictinfo)
-	{
-		if (!comparison_find((Node *) lfirst_node(RestrictInfo, cell)->clause, is_first_column,
-							 &column, &found) ||
-			found.is_array || !expr_is_fixed(found.value) ||
-			!op_in_opfamily(found.opno, expr_default_order(column)))
-			return false;
-		has_param |= expr_has_param(found.value, PARAM_EXTERN);
-	}
-	return has_param && filter_cost_of_row(rel->baserestrictinfo) <= MAX_CHEAP_FILTER_COST;
-}
-
-/*
- * Returns a cap on the cost of a search in a generic plan.
- *
- * The plan cache uses a generic plan only if it is cheaper than planning and running the custom
- * plans. A scan with a simple filter is the same in both and chooses its strategy at run time, so
- * only the estimates make their costs differ. With this cap, the generic plan wins, unless
- * generic_plan.c charges it, or it has many scans of partitions that the custom plans prune.
- *
- * Returns INFINITY for all other scans, which the values of parameters may make faster: PostgreSQL
- * hashes only constant arrays, and estimates decide which of several indexes is read first.
- */
-static Cost
-cost_for_plan_cache(const Path *path)
-{
-	OpExpr *distance;
-	const IndexOptInfo *index = filtered_path_index(path, &distance);
-	Cost cost = 0;
-	ListCell *cell;
-
-	if (index != NULL)
-		return has_simple_filter(path->parent) && !handler_kind(index)->scan->needs_estimates
-				   ? PLANNING_OPERATORS * cpu_operator_cost
-				   : INFINITY;
-	/* a partition that is sorted */
-	if (search_table_rows(path) == 0)
-		return path->total_cost;
-	foreach (cell, search_inputs(path))
-		cost += cost_for_plan_cache(lfirst(cell));
-	return cost;
-}
-
-/* Returns true if a statement reads only one table, so that its plan is nothing but the search. */
-static bool
-reads_one_table(const PlannerInfo *root)
-{
-	return root->parent_root == NULL && root->glob->subplans == NIL &&
-		   bms_membership(root->all_baserels) == BMS_SINGLETON;
+	search->startup_cost = Min(search->startup_cost, most);
+	search->total_cost = Min(search->total_cost, most);
 }
 
 Cost
@@ -378,15 +293,14 @@ prefer_exact_cost(PlannerInfo *root)
 	return noted != NIL ? ((Path *) lsecond(noted))->total_cost : 0;
 }
 
-void
+Path *
 prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 {
 	List *noted = bms_is_empty(root->all_baserels) ? NIL : noted_paths(root)->pathlist;
 	Path *path;
-	Cost most;
 
 	if (noted == NIL)
-		return;
+		return NULL;
 	path = search_best_path(root, output);
 	/*
 	 * The planner discards the ordered vector index path if it expects an incremental sort to read
@@ -396,17 +310,14 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 	if (path == NULL && !IS_UPPER_REL(input))
 		path = sort_ties(root, linitial(noted), output);
 	if (path == NULL)
-		return;
+		return NULL;
 	output->pathlist = list_make1(path);
 	/*
 	 * The search is now the only path, so its cost matters only for the plan cache and for JIT
 	 * compilation. Lower the cost to below the JIT threshold. A LATERAL join multiplies the cost by
 	 * its number of loops, so also lower it to the cost of the exact plan.
 	 */
-	most =
-		fmin(prefer_exact_cost(root), reads_one_table(root) ? cost_for_plan_cache(path) : INFINITY);
-	if (path_cost_at_limit(root, path) > most)
-		path->startup_cost = path->total_cost = most;
-	path->startup_cost = Min(path->startup_cost, cost_without_jit());
-	path->total_cost = Min(path->total_cost, cost_without_jit());
+	path_cap_cost(root, path, prefer_exact_cost(root));
+	prefer_no_jit(path);
+	return path;
 }

@@ -8,8 +8,6 @@
 
 #include "nodes/pathnodes.h"
 
-/* prefer_search.c */
-
 /*
  * Makes sure that an index with key columns is used if the key's value is unknown at planning time
  * (tenant = $1), by lowering the cost of its path. Call it after all other paths of the table have
@@ -33,9 +31,10 @@ extern void prefer_score(PlannerInfo *root, Path *score, const Path *input, cons
 /*
  * If prefer_note_search() has saved a search for this query level, makes it the only path of
  * `output`, whatever number of rows the planner expects. `output` is the last upper relation that
- * sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads.
+ * sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads. Returns the
+ * search, or NULL if there is none.
  */
-extern void prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output);
+extern Path *prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output);
 
 /*
  * Returns the cost of the exact plan if prefer_note_search() has saved a search for this query
@@ -43,12 +42,7 @@ extern void prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo
  */
 extern Cost prefer_exact_cost(PlannerInfo *root);
 
-/* generic_plan.c */
-
-/*
- * Raises the cost of a generic plan with a search that lacks an index, so that the plan cache keeps
- * making custom plans. `output` is the final relation of the statement's top query level.
- */
-extern void generic_plan_charge(PlannerInfo *root, RelOptInfo *output);
+/* Lowers the costs of a search, so that it starts no JIT compilation, which would take longer. */
+extern void prefer_no_jit(Path *search);
 
 #endif /* HNSWC_PREFER_SEARCH_H */

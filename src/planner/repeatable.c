@@ -17,6 +17,12 @@
 #include "planner/replan.h"
 #include "planner/searches.h"
 
+/*
+ * Deepest query level that may have two plans. They share the level's subqueries, so the time of
+ * each walk of the running plan, also by PostgreSQL, grows exponentially with such levels.
+ */
+#define MAX_TWO_PLAN_LEVEL 8
+
 /* State of a walk that checks whether a query level and its subqueries can safely run twice. */
 typedef struct LevelWalk
 {
@@ -202,7 +208,8 @@ outer_params(const PlannerInfo *root)
 bool
 repeatable_expressions(PlannerInfo *root)
 {
-	return expressions_are_repeatable((LevelWalk){root, outer_params(root)});
+	return root->query_level <= MAX_TWO_PLAN_LEVEL &&
+		   expressions_are_repeatable((LevelWalk){root, outer_params(root)});
 }
 
 bool

@@ -9,11 +9,17 @@
 #include "planner/searches.h"
 #include "query/running_plan.h"
 
+static bool
+is_custom_path(const Path *path, const char *name)
+{
+	return IsA(path, CustomPath) &&
+		   strcmp(((const CustomPath *) path)->methods->CustomName, name) == 0;
+}
+
 bool
 search_is_join_node(const Path *path)
 {
-	return IsA(path, CustomPath) &&
-		   strcmp(((const CustomPath *) path)->methods->CustomName, JOIN_NODE_NAME) == 0;
+	return is_custom_path(path, JOIN_NODE_NAME);
 }
 
 List *
@@ -57,6 +63,20 @@ search_table_rows(const Path *path)
 	foreach (cell, search_inputs(path))
 		rows += search_table_rows(lfirst(cell));
 	return rows;
+}
+
+bool
+search_is_in(const Path *path)
+{
+	OpExpr *distance;
+	ListCell *cell;
+
+	if (IsA(path, SubqueryScanPath))
+		return search_is_in(((const SubqueryScanPath *) path)->subpath);
+	foreach (cell, search_inputs(path))
+		if (search_is_in(lfirst(cell)))
+			return true;
+	return is_custom_path(path, SCORE_NODE_NAME) || filtered_path_index(path, &distance) != NULL;
 }
 
 Path *

@@ -34,6 +34,9 @@ extern List *search_inputs(const Path *path);
  */
 extern double search_table_rows(const Path *path);
 
+/* Returns true if a path streams the rows of a search or a score node, also from a subquery. */
+extern bool search_is_in(const Path *path);
+
 /*
  * Returns the search among a relation's paths that fills the LIMIT at the lowest cost, or NULL.
  * Ignores last resorts.

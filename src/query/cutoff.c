@@ -14,10 +14,12 @@
  * Such a condition is not leakproof. If it ended the scan at a row that row-level security hides,
  * the user could find that row's distance by bisection. The planner has sorted the filter by
  * security level. So if rows may be hidden, only the last condition on the distance is used, and
- * only for rows that pass all conditions before it, which are called its guard.
+ * only for rows that pass the conditions before it, which are called its guard. Conditions that the
+ * planner has marked as the user's own hide nothing, and are left out of this guard.
  *
- * The executor evaluates a condition only for visible rows that pass its guard. So if a part of the
- * condition may raise an error, the cutoff is not computed until the scan has found one of them.
+ * The executor evaluates a condition only for visible rows that pass all conditions before it. So
+ * if a part of the condition may raise an error, the cutoff is not computed until the scan has
+ * found such a row.
  */
 #include "postgres.h"
 
@@ -29,6 +31,7 @@
 #include "nodes/plannodes.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/plancat.h"
+#include "optimizer/tlist.h"
 #include "query/chain.h"
 #include "query/cutoff.h"
 #include "query/expression.h"
@@ -41,6 +44,13 @@
  * The operators on JSON cost 1, and to_tsvector() costs 100.
  */
 #define MAX_CHEAP_OPERATORS 10
+/*
+ * Maximum planner cost of a subquery that is run once more to see whether it has a second row. That
+ * covers an index lookup, and a scan of a table of settings that has never been analyzed.
+ */
+#define MAX_CHEAP_SUBQUERY 100
+/* The `location` of a condition that cutoff_mark_own() has marked. */
+#define OWN_CONDITION_MARK (-2)
 
 /*
  * A condition that limits the distance, such as 1 - (v <=> $1) > $2, with its row-independent parts
@@ -64,13 +74,10 @@ struct Cutoff
 {
 	PlanState *node;
 	List *clauses;
-	bool hides_rows; /* the table may have rows that the user must not see */
-	bool may_fail;   /* computing the cutoff may raise an error */
-	/*
-	 * The filter's conditions that precede the last threshold, if hides_rows, or else the last one
-	 * that may raise an error. NULL if there are none.
-	 */
-	ExprState *guard;
+	bool hides_rows;         /* the table may have rows that the user must not see */
+	bool may_fail;           /* computing the cutoff may raise an error */
+	ExprState *policy_guard; /* if hides_rows: the conditions before the threshold that hide rows */
+	ExprState *error_guard;  /* if may_fail: all conditions before the last threshold that may */
 	/* the filter without the thresholds, until cutoff_other_conditions() has prepared it */
 	List *others;
 	ExprState *others_state;
@@ -136,16 +143,81 @@ match_clause(Node *expr, const OpExpr *ordering, PlanState *parent)
 	return clause;
 }
 
-/* Returns true if an expression that clause_distance() evaluates may raise an error. */
+/*
+ * Returns true if an InitPlan is known to raise no error: it is a cheap scan with safe expressions,
+ * and has at most one row. Runs its plan to count the rows, and then rewinds it.
+ */
 static bool
-clause_may_fail(const CutoffClause *clause, const PlanState *node)
+subquery_is_safe(const SubPlanState *subquery)
+{
+	PlanState *node = subquery->planstate;
+	const Plan *plan = node->plan;
+	List *exprs = NIL;
+	int nrows = 0;
+
+	if (IsA(plan, Limit))
+	{
+		exprs = list_make2(((const Limit *) plan)->limitCount, ((const Limit *) plan)->limitOffset);
+		plan = outerPlan(plan);
+		/* a negative LIMIT is an error */
+		if (!equal(exprs, list_make2(expr_int8(1), NULL)))
+			return false;
+	}
+	if (IsA(plan, IndexScan))
+		exprs = list_concat_copy(((const IndexScan *) plan)->indexqualorig,
+								 ((const IndexScan *) plan)->indexorderbyorig);
+	else if (!IsA(plan, SeqScan))
+		return false;
+	exprs = list_make3(exprs, plan->qual, get_tlist_exprs(plan->targetlist, true));
+	if (node->plan->total_cost > MAX_CHEAP_SUBQUERY || expr_has_param((Node *) exprs, PARAM_EXEC) ||
+		expr_may_fail((Node *) exprs, NULL))
+		return false;
+	while (nrows < 2)
+	{
+		TupleTableSlot *slot = ExecProcNode(node);
+
+		if (TupIsNull(slot))
+			break;
+		nrows++;
+	}
+	ExecReScan(node);
+	return nrows < 2;
+}
+
+/*
+ * Tree walker that returns true for a PARAM_EXEC parameter, unless it is the result of a safe
+ * subquery that has yet to run. Any other may come from a subquery that fails after a rescan.
+ */
+static bool
+has_unsafe_subquery(Node *expr, void *node)
+{
+	const PlanState *scan = node;
+	const Param *param = (const Param *) expr;
+	const SubPlanState *subquery;
+
+	if (expr == NULL || !IsA(expr, Param))
+		return expression_tree_walker(expr, has_unsafe_subquery, node);
+	if (param->paramkind != PARAM_EXEC)
+		return false;
+	subquery = scan->state->es_param_exec_vals[param->paramid].execPlan;
+	return subquery == NULL || !subquery_is_safe(subquery);
+}
+
+/*
+ * Returns true if an expression that clause_distance() evaluates may raise an error. Subqueries are
+ * examined only if `is_guarded`, which says that other conditions come first.
+ */
+static bool
+clause_may_fail(const CutoffClause *clause, PlanState *node, bool is_guarded)
 {
 	List *parts = list_make2(clause->value->expr, clause->query ? clause->query->expr : NULL);
 
 	for (int i = 0; i < clause->bound.chain.nsteps; i++)
 		if (clause->operands[i] != NULL)
 			parts = lappend(parts, clause->operands[i]->expr);
-	return expr_may_fail((Node *) parts, node->plan->allParam);
+	return expr_may_fail((Node *) parts, node->plan->allParam) &&
+		   (!is_guarded || expr_may_fail((Node *) parts, NULL) ||
+			has_unsafe_subquery((Node *) parts, node));
 }
 
 /*
@@ -165,6 +237,66 @@ has_changing_hash(const PlanState *node)
 			return true;
 	}
 	return false;
+}
+
+/* Returns the address of a condition's `location`, or NULL for less common kinds of node. */
+static int *
+location_of(Node *condition)
+{
+	switch (nodeTag(condition))
+	{
+		case T_BooleanTest:
+			return &((BooleanTest *) condition)->location;
+		case T_BoolExpr:
+			return &((BoolExpr *) condition)->location;
+		case T_FuncExpr:
+			return &((FuncExpr *) condition)->location;
+		case T_NullTest:
+			return &((NullTest *) condition)->location;
+		case T_OpExpr:
+			return &((OpExpr *) condition)->location;
+		case T_ScalarArrayOpExpr:
+			return &((ScalarArrayOpExpr *) condition)->location;
+		case T_Var:
+			return &((Var *) condition)->location;
+		default:
+			return NULL;
+	}
+}
+
+void
+cutoff_mark_own(Node *condition)
+{
+	if (location_of(condition) != NULL)
+		*location_of(condition) = OWN_CONDITION_MARK;
+}
+
+/*
+ * Prepares the first n conditions of a node's filter for evaluation, without the user's own unless
+ * `with_own`. Returns NULL if there are none.
+ */
+static ExprState *
+prepare_guard(PlanState *node, int n, bool with_own)
+{
+	int nsubplans = list_length(node->subPlan);
+	List *conditions = NIL;
+	ExprState *guard;
+
+	for (int i = 0; i < n; i++)
+	{
+		Node *condition = list_nth(node->plan->qual, i);
+		const int *location = location_of(condition);
+
+		if (with_own || location == NULL || *location != OWN_CONDITION_MARK)
+			conditions = lappend(conditions, condition);
+	}
+	guard = ExecInitQual(conditions, node);
+	/*
+	 * The node already lists the guard's subqueries. A second entry would double the time of each
+	 * walk of the plan, at each level of nested searches.
+	 */
+	node->subPlan = list_truncate(node->subPlan, nsubplans);
+	return guard;
 }
 
 Cutoff *
@@ -188,7 +320,7 @@ cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 			others = lappend(others, lfirst(cell));
 			continue;
 		}
-		if (clause_may_fail(clause, node))
+		if (clause_may_fail(clause, node, position > 0))
 		{
 			if (position > 0 && has_changing_hash(node))
 				continue;
@@ -200,14 +332,15 @@ cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 	if (clauses != NIL)
 	{
 		bool hides_rows = hidden_rows_possible(index);
-		List *guard = list_truncate(list_copy(node->plan->qual), hides_rows ? last : last_failing);
+		int nbefore = hides_rows && last_failing >= 0 ? last : last_failing;
 
 		cutoff = palloc(sizeof(Cutoff));
 		*cutoff = (Cutoff){node,
 						   hides_rows ? list_make1(llast(clauses)) : clauses,
 						   hides_rows,
 						   last_failing >= 0,
-						   ExecInitQual(guard, node),
+						   prepare_guard(node, hides_rows ? last : 0, false),
+						   prepare_guard(node, nbefore, true),
 						   others};
 	}
 	MemoryContextSwitchTo(old);
@@ -217,8 +350,10 @@ cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 bool
 cutoff_guard(const Cutoff *cutoff, bool is_computed, ExprState **guard)
 {
-	*guard = cutoff->guard;
-	return cutoff->hides_rows || (cutoff->may_fail && !is_computed);
+	bool may_fail = cutoff->may_fail && !is_computed;
+
+	*guard = may_fail ? cutoff->error_guard : cutoff->policy_guard;
+	return may_fail || cutoff->hides_rows;
 }
 
 static bool

@@ -15,6 +15,12 @@
 typedef struct Cutoff Cutoff;
 
 /*
+ * For the planner: marks a condition as one that hides no row from the current user, who could
+ * leave it out. Like the marks of left_out.h, this is kept in the node's `location`.
+ */
+extern void cutoff_mark_own(Node *condition);
+
+/*
  * Finds the conditions that limit the distance in the filter of an index scan (IndexScanState) or a
  * filtered scan (CustomScanState). The node scans `index` in the order of the distance `ordering`.
  * Returns NULL if there is no such condition.
@@ -23,10 +29,10 @@ extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering, Oid index);
 
 /*
  * Returns true if a distance limit, the x of "distance < x", may be computed and applied only for
- * visible rows that pass *guard: the conditions that precede the limit in the filter, or NULL if
- * none does. This is required if ending the scan could reveal the distance of a row that the user
- * must not see. It is also required if computing the limit could raise an error, unless the scan
- * has called cutoff_distance() since it was started (`is_computed`).
+ * visible rows that pass *guard: conditions that precede the limit in the filter, or NULL if
+ * none is needed. This is required if ending the scan could reveal the distance of a row that the
+ * user must not see. It is also required if computing the limit could raise an error, unless the
+ * scan has called cutoff_distance() since it was started (`is_computed`).
  */
 extern bool cutoff_guard(const Cutoff *cutoff, bool is_computed, ExprState **guard);
 

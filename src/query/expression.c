@@ -382,6 +382,17 @@ expr_int8(int64 value)
 }
 
 Node *
+expr_boolean_test(Node *condition, BoolTestType type)
+{
+	BooleanTest *test = makeNode(BooleanTest);
+
+	test->arg = (Expr *) condition;
+	test->booltesttype = type;
+	test->location = -1;
+	return (Node *) test;
+}
+
+Node *
 expr_minmax(MinMaxOp op, Node *value, int64 limit)
 {
 	MinMaxExpr *expr = makeNode(MinMaxExpr);

@@ -65,6 +65,8 @@ extern bool expr_sorts_descending(Node *expr, Oid sortop);
 extern Oid expr_function(Node *expr, List **args);
 /* Returns a constant of type int8. */
 extern Node *expr_int8(int64 value);
+/* Builds `condition IS TRUE`, or another such test. */
+extern Node *expr_boolean_test(Node *condition, BoolTestType type);
 /*
  * Builds the int8 expression greatest(value, limit) or least(value, limit). As usual in SQL, it
  * yields `limit` if `value` is null.

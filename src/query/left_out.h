@@ -42,6 +42,8 @@
  * repeatable_filter() in planner/replan.h.
  */
 #define LEFT_OUT_VOLATILE_FILTER 0x100
+/* Only rows that satisfy the partial index's predicate pass the filter. */
+#define LEFT_OUT_FILTER_HAS_PREDICATE 0x200
 
 /* Returns the LEFT_OUT_* flags that the planner has stored in a scan's ORDER BY operator. */
 static inline int

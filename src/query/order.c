@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/stratnum.h"
+#include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
@@ -22,6 +23,16 @@
  * allow a vector search in a subquery, and two outer queries that each re-rank its rows.
  */
 #define MAX_ORDER_LEVELS 3
+/* The `location` of the null constant that order_copied_offset() returns. */
+#define COPIED_OFFSET_MARK (-2)
+
+bool
+order_has_limit(const Query *query)
+{
+	const Node *count = query->limitCount;
+
+	return count != NULL && !(IsA(count, Const) && ((const Const *) count)->constisnull);
+}
 
 bool
 order_is_plain(const Query *query)
@@ -178,6 +189,22 @@ order_limit_with_offset(const Query *query)
 	return expr_plus(
 		expr_minmax(IS_LEAST, query->limitCount, MAX_ROWS),
 		expr_minmax(IS_LEAST, expr_minmax(IS_GREATEST, query->limitOffset, 0), MAX_ROWS));
+}
+
+Node *
+order_copied_offset(const Query *query)
+{
+	Const *none = makeNullConst(INT8OID, -1, InvalidOid);
+
+	none->location = COPIED_OFFSET_MARK;
+	return query->limitOffset != NULL ? (Node *) none : NULL;
+}
+
+bool
+order_is_copied_offset(const Node *offset)
+{
+	return offset != NULL && IsA(offset, Const) &&
+		   ((const Const *) offset)->location == COPIED_OFFSET_MARK;
 }
 
 bool

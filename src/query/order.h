@@ -8,6 +8,9 @@
 
 #include "nodes/parsenodes.h"
 
+/* Returns true if a query has a LIMIT other than the constant NULL, which means LIMIT ALL. */
+extern bool order_has_limit(const Query *query);
+
 /*
  * Returns true if nothing except window functions and sorting happens between the rows that a query
  * reads and its LIMIT: no grouping, DISTINCT, set operation, row lock or set-returning function.
@@ -59,6 +62,14 @@ extern TargetEntry *order_target_entry(Query *query, Node *expr);
  * rows, and a null OFFSET means none. For a negative number, the query itself raises the error.
  */
 extern Node *order_limit_with_offset(const Query *query);
+/*
+ * Returns the OFFSET for a subquery whose LIMIT is order_limit_with_offset(query): OFFSET NULL with
+ * a mark, or NULL if `query` has no OFFSET. The mark makes the planner and the scan size the search
+ * by the outer LIMIT, so that it finds the same rows for each result page.
+ */
+extern Node *order_copied_offset(const Query *query);
+/* Returns true for the result of order_copied_offset(), in a Query or in a Limit node. */
+extern bool order_is_copied_offset(const Node *offset);
 /*
  * Returns true if a query is just SELECT ... FROM one item [WHERE ...], without sorting, grouping,
  * LIMIT, WITH or volatile output columns.

@@ -11,10 +11,12 @@
 
 #include "compat.h"
 #include "executor/executor.h"
+#include "miscadmin.h"
 #include "nodes/extensible.h"
 #include "nodes/nodeFuncs.h"
 #include "query/expression.h"
 #include "query/left_out.h"
+#include "query/order.h"
 #include "query/running_plan.h"
 #include "tcop/pquery.h"
 
@@ -40,6 +42,7 @@ typedef struct NodeLookup
 	 * node has been found that decides how many rows are read, such as a Limit or Sort.
 	 */
 	PlanState *child;
+	bool seeks_page; /* found.page is a copy of an outer LIMIT, which has not been reached yet */
 } NodeLookup;
 
 /* Returns the SubPlan or InitPlan of `node` whose plan is `child`, or NULL if there is none. */
@@ -114,6 +117,30 @@ rows_read_by(const PlanState *node, const PlanState *child)
 	}
 }
 
+/* Makes a Limit node the one that gives the page size. */
+static void
+set_page(NodeLookup *lookup, LimitState *limit)
+{
+	lookup->found.page = limit;
+	lookup->seeks_page = order_is_copied_offset(((Limit *) limit->ps.plan)->limitOffset);
+}
+
+/*
+ * Examines a node above a copied LIMIT. The next Limit node is the original, unless the planner has
+ * left that out because its parameters ask for all rows.
+ */
+static void
+seek_page(NodeLookup *lookup, PlanState *node)
+{
+	LimitState *limit = (LimitState *) node;
+
+	if (!IsA(node, LimitState))
+		return;
+	lookup->seeks_page = false;
+	if (!limit->noCount && limit->count == lookup->found.page->count - limit->offset)
+		set_page(lookup, limit);
+}
+
 /*
  * Moves one level up from a scan, from lookup->child to its parent `node`, and records in
  * lookup->found whether that node limits or drops the scan's rows. Sets lookup->child to NULL if
@@ -134,7 +161,10 @@ pass_node(NodeLookup *lookup, PlanState *node)
 		found->rows = found->score->rows;
 	}
 	if (found->rows == 0 && IsA(node, LimitState) && ((LimitState *) node)->limitCount != NULL)
+	{
 		found->limit = (LimitState *) node;
+		set_page(lookup, found->limit);
+	}
 	lookup->child = found->rows > 0 || found->limit != NULL ? NULL : node;
 	if (lookup->child == NULL)
 		return;
@@ -172,6 +202,7 @@ find_nodes(PlanState *node, void *arg)
 
 	if (node == NULL)
 		return false;
+	CHECK_FOR_INTERRUPTS();
 	if (node == lookup->found.node || (lookup->scan != NULL && IsA(node, IndexScanState) &&
 									   ((IndexScanState *) node)->iss_ScanDesc == lookup->scan))
 		lookup->found.node = lookup->child = node;
@@ -179,6 +210,8 @@ find_nodes(PlanState *node, void *arg)
 		return false;
 	else if (lookup->child != NULL)
 		pass_node(lookup, node);
+	else if (lookup->seeks_page)
+		seek_page(lookup, node);
 	return true;
 }
 
@@ -231,13 +264,16 @@ running_limit(const ScanNodes *nodes)
 {
 	if (nodes->limit == NULL)
 		return nodes->rows;
-	return nodes->limit->noCount ? ALL_ROWS : (double) nodes->limit->count;
+	return nodes->page->noCount ? ALL_ROWS : (double) nodes->page->count;
 }
 
 double
 running_offset(const ScanNodes *nodes)
 {
-	return nodes->limit != NULL ? (double) nodes->limit->offset : 0;
+	if (nodes->limit == NULL)
+		return 0;
+	return (double) (nodes->page == nodes->limit ? nodes->limit->offset
+												 : nodes->limit->count - nodes->page->count);
 }
 
 double

@@ -26,6 +26,7 @@ typedef struct ScanNodes
 	OpExpr *order;      /* the distance that the node orders by, or NULL */
 	int marks;          /* LEFT_OUT_*: the plan's assumptions, such as "no vector is null" */
 	LimitState *limit;  /* the LIMIT that ends the scan, or NULL */
+	LimitState *page;   /* `limit`, or the outer LIMIT that a rewrite has copied it from */
 	ScoreReader *score; /* node above that sorts by the distance and other columns, or NULL */
 	JoinFilter *join;   /* node that tells the scan which rows pass the joins above, or NULL */
 	bool is_direct;     /* each row is dropped or reaches `limit` before the next one is read */

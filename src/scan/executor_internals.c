@@ -152,6 +152,28 @@ find_visible_rows(VectorScan *so, TableCursor *cursor)
 	LockBuffer(cursor->buffer, BUFFER_LOCK_UNLOCK);
 }
 
+/* Replaces cursor->buffer by the next page, or by InvalidBuffer at the end. */
+static void
+next_page(VectorScan *so, TableCursor *cursor)
+{
+	BlockNumber block = 0;
+	ItemPointerData tid;
+
+	if (BufferIsValid(cursor->buffer))
+	{
+		block = BufferGetBlockNumber(cursor->buffer) + 1;
+		reader_unpin(&so->table_pages, cursor->buffer);
+	}
+	cursor->buffer = cursor->only == NULL ? page_sequence_next(&cursor->pages) : InvalidBuffer;
+	if (cursor->only == NULL ||
+		(block = tidset_next_block(cursor->only, block)) == InvalidBlockNumber)
+		return;
+	ItemPointerSet(&tid, block, FirstOffsetNumber);
+	internals_check_row(so, &tid);
+	tidset_read_ahead(cursor->only, &cursor->ahead, &so->table_pages, &tid);
+	cursor->buffer = reader_pin(&so->table_pages, block, PAGE_ANY);
+}
+
 /*
  * Reads heap pages directly, because the table access method's scan returns the TID of a row's
  * visible version, whereas indexes have its HOT chain root. With a few wide rows on each page, that
@@ -162,19 +184,20 @@ internals_next_row(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot, It
 {
 	Relation table = so->table_pages.rel;
 
-	if (cursor->pages.reader == NULL)
+	if (!BufferIsValid(cursor->buffer))
 	{
 		Assert(table != NULL && so->desc->xs_snapshot->snapshot_type == SNAPSHOT_MVCC);
 		PredicateLockRelation(table, so->desc->xs_snapshot);
-		pgstat_count_heap_scan(table);
-		page_sequence_begin(&cursor->pages, &so->table_pages);
+		if (cursor->only == NULL)
+		{
+			pgstat_count_heap_scan(table);
+			page_sequence_begin(&cursor->pages, &so->table_pages);
+		}
 	}
 	while (cursor->next_row == cursor->nrows)
 	{
 		ExecClearTuple(slot);
-		if (BufferIsValid(cursor->buffer))
-			reader_unpin(&so->table_pages, cursor->buffer);
-		cursor->buffer = page_sequence_next(&cursor->pages);
+		next_page(so, cursor);
 		if (!BufferIsValid(cursor->buffer))
 			return false;
 		find_visible_rows(so, cursor);

@@ -39,8 +39,10 @@ extern void internals_count_removed(VectorScan *so, double by_filter, double by_
  */
 typedef struct TableCursor
 {
-	PageSequence pages;
-	Buffer buffer; /* the present page, pinned; `rows` has its visible tuples */
+	const TidSet *only; /* if set, only the pages of these rows are read */
+	TidCursor ahead;    /* for requesting the pages of `only` */
+	PageSequence pages; /* all pages, if `only` is NULL */
+	Buffer buffer;      /* the present page, pinned; `rows` has its visible tuples */
 	int nrows;
 	int next_row;
 	HeapTupleData rows[MaxHeapTuplesPerPage];

@@ -19,6 +19,7 @@ typedef enum TidSetOrigin
 {
 	TIDS_FROM_BTREE,  /* one scan of a btree, which can pause after any row */
 	TIDS_FROM_BITMAP, /* a bitmap scan of one or more indexes, which cannot pause */
+	TIDS_FROM_RANGES, /* a bitmap scan of a BRIN index, which finds only whole pages */
 	TIDS_FROM_TABLE,  /* a sequential scan of the table, which cannot pause */
 } TidSetOrigin;
 
@@ -36,6 +37,11 @@ typedef struct RowFilter
 	 */
 	void (*collect)(struct RowFilter *filter, IndexScanDesc scan, double most);
 	TidSetOrigin origin;
+	/*
+	 * If `most` is INFINITY, collect() looks up the keys of a policy's access list, whatever the
+	 * origin is. They may be so many that this takes longer than a search.
+	 */
+	bool has_many_keys;
 	TidSet *rows;     /* TIDs collected so far; a plan node may keep them across rescans */
 	bool is_complete; /* `rows` has all rows that pass */
 	/* the conditions that define `rows` (Recheck Cond), to test a row fetched from the table */

@@ -23,7 +23,7 @@
 void
 output_init(ScanOutput *output, MemoryContext cxt, double memory)
 {
-	*output = (ScanOutput){cxt, memory};
+	*output = (ScanOutput){cxt, memory, .floor = -INFINITY};
 }
 
 void
@@ -33,6 +33,8 @@ output_reset(ScanOutput *output)
 		tuplesort_end(output->spill);
 	output->spill = NULL;
 	output->n = output->next = 0;
+	output->floor = -INFINITY;
+	output->nin_order = 0;
 }
 
 /*
@@ -80,8 +82,9 @@ spill_rows(ScanOutput *output)
 }
 
 void
-output_add(ScanOutput *output, const ItemPointerData *tid, double dist, bool out_of_order)
+output_add(ScanOutput *output, const ItemPointerData *tid, double dist)
 {
+	bool out_of_order = dist < output->floor;
 	Size doubled = 2 * output->size * sizeof(OutputRow);
 
 	Assert(output->next == 0 && !isnan(dist));
@@ -102,6 +105,7 @@ output_add(ScanOutput *output, const ItemPointerData *tid, double dist, bool out
 		spill_rows(output);
 	}
 	output->rows[output->n++] = (OutputRow){dist, output->nadded++, *tid, out_of_order};
+	output->nin_order += !out_of_order;
 }
 
 static int

@@ -33,6 +33,8 @@ typedef struct ScanOutput
 	int size;
 	int next; /* index in `rows` of the next row to return */
 	int64 nadded;
+	double floor;          /* rows that are added with a smaller distance are out of order */
+	int64 nin_order;       /* number of rows since the last reset that are not out of order */
 	Tuplesortstate *spill; /* has the rows if they do not fit in memory; else NULL */
 	TupleTableSlot *slot;  /* passes rows to and from `spill` */
 } ScanOutput;
@@ -45,8 +47,7 @@ extern void output_init(ScanOutput *output, MemoryContext cxt, double memory);
 /* Removes all rows. */
 extern void output_reset(ScanOutput *output);
 /* Adds a row. Not allowed between output_sort() and output_reset(). */
-extern void output_add(ScanOutput *output, const ItemPointerData *tid, double dist,
-					   bool out_of_order);
+extern void output_add(ScanOutput *output, const ItemPointerData *tid, double dist);
 /* Sorts the rows by distance. Equally far ones stay in the order in which they were added. */
 extern void output_sort(ScanOutput *output);
 /* Returns the next of the sorted rows in *row. Returns false at the end. */

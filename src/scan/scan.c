@@ -365,7 +365,7 @@ scan_output_results(VectorScan *so)
 
 		Assert(result->element == NODE_NONE && !result->is_bound);
 		if (result->is_tested || rows_test(so, (RowPlace){NODE_NONE}, &result->heap_tid))
-			output_add(&so->output, &result->heap_tid, result->dist, false);
+			output_add(&so->output, &result->heap_tid, result->dist);
 		pfree(result);
 	}
 	return true;
@@ -467,16 +467,10 @@ collect_rows(VectorScan *so, Batch batch)
 	double farthest = -INFINITY;
 
 	Assert(batch.rows >= 1 && batch.any_order >= 1 && !so->order.ended);
-	for (double n = 0; n < batch.rows;)
+	while (so->output.nin_order < batch.rows)
 	{
 		const ItemPointerData *tid;
 		FindStatus status = next_row(so, &tid);
-		double dist = so->results.last_dist;
-		/*
-		 * In pagination, the query for an earlier page (smaller OFFSET) may have ended before it
-		 * found this row. Sorting the row in would shift the others, and so repeat one of them.
-		 */
-		bool out_of_order = n >= batch.any_order && dist < farthest;
 
 		if (status == FIND_NONE)
 			finish_rows(so);
@@ -491,9 +485,14 @@ collect_rows(VectorScan *so, Batch batch)
 			continue;
 		}
 		internals_prefetch_tuple(so, tid);
-		output_add(&so->output, tid, dist, out_of_order);
-		farthest = Max(farthest, dist);
-		n += !out_of_order;
+		output_add(&so->output, tid, so->results.last_dist);
+		farthest = Max(farthest, so->results.last_dist);
+		/*
+		 * In pagination, the query for an earlier page (smaller OFFSET) may have ended here.
+		 * Sorting a nearer row in would shift the others, and so repeat one of them.
+		 */
+		if (so->output.nin_order >= batch.any_order)
+			so->output.floor = farthest;
 	}
 	return FIND_OK;
 }
@@ -678,7 +677,8 @@ scan_next_row(VectorScan *so)
 			fill_output(so);
 		}
 		/* drop out-of-order rows, unless the scan has run out of others to meet the LIMIT */
-		if (row.dist >= order->floor && (!row.out_of_order || order->ended))
+		if (row.dist >= order->floor &&
+			(!row.out_of_order || (order->ended && so->output.nin_order < order->first)))
 			break;
 		so->counters.out_of_order++;
 	}

@@ -201,18 +201,21 @@ cost_of_whole_tid_set(const VectorScan *so, double rows)
 	if (filter->origin == TIDS_FROM_TABLE)
 		return filter->collect_cost +
 			   rows_collect_cost(so) * Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows);
+	if (filter->origin == TIDS_FROM_RANGES)
+		return COST_OF_BITMAP_PAGE * so->desc->heapRelation->rd_rel->relpages * rows / so->nrows;
 	return Max(rows * COST_OF_BITMAP_ROW, filter->collect_cost * Min(rows / filter->expected, 1));
 }
 
 /*
  * Returns the cost of the tests that a bitmap is expected to save if it is read before the first
  * search. Returns 0 for a cheap filter, because the search is then a cheap way to check the
- * planner's estimate.
+ * planner's estimate. The bitmap of a BRIN index is usually cheaper still, because it has no rows.
  */
 static double
 cost_of_planned_tests(const VectorScan *so)
 {
-	if (so->filter->origin == TIDS_FROM_TABLE || rows_filter_cost(so) <= MAX_CHEAP_FILTER_COST)
+	if (so->filter->origin == TIDS_FROM_TABLE ||
+		(so->filter->origin != TIDS_FROM_RANGES && rows_filter_cost(so) <= MAX_CHEAP_FILTER_COST))
 		return 0;
 	return cost_to_search(so, Min(so->filter->expected / so->nrows, 1)).tests;
 }
@@ -240,7 +243,7 @@ whole_tid_set_pays(const VectorScan *so, double *collect)
 	if (by_table && 2 * so->results.nfailed <= so->results.ndropped)
 		return false;
 	if (so->source == NULL)
-		return *collect < cost.search + cost_of_planned_tests(so);
+		return !so->filter->has_many_keys && *collect < cost.search + cost_of_planned_tests(so);
 	/*
 	 * If a condition such as "distance < 0.5" may end the search at any time, compare with what the
 	 * search has cost so far, not with a forecast. But if several steps have not reached it, use
@@ -323,7 +326,8 @@ collect_tid_set(VectorScan *so)
 
 	if (!filter->is_complete && filter->origin == TIDS_FROM_BTREE)
 		filter->collect(filter, so->desc, btree_rows_to_read(so));
-	else if (!filter->is_complete && whole_tid_set_pays(so, &cost))
+	if (!filter->is_complete && (filter->origin != TIDS_FROM_BTREE || filter->has_many_keys) &&
+		whole_tid_set_pays(so, &cost))
 	{
 		/* the join node may collect its TID set more cheaply than the filter */
 		if (so->nodes.join != NULL)
@@ -357,6 +361,25 @@ prefilter_is_cheaper(const VectorScan *so)
 	if (so->filter != NULL && so->filter->origin == TIDS_FROM_TABLE && so->filter->is_complete)
 		search += cost_so_far(so) + cost_of_whole_tid_set(so, 0);
 	return so->search->ended || TOLERANCE * prefilter < spent || prefilter < search;
+}
+
+/*
+ * A lossy TID set has all rows of some pages, and all offsets that they could have. If it pays,
+ * reads these pages as the exact plan would, and replaces the set by the rows that pass.
+ */
+static void
+resolve_lossy_pages(VectorScan *so)
+{
+	const TidSet *tid_set = so->results.tid_set;
+	SearchCost cost = cost_to_search(so, scan_observed_selectivity(so, false));
+
+	if (so->table_pages.rel == NULL ||
+		(!prefilter_is_cheaper(so) && cost_so_far(so) + cost.search + cost.tests <
+										  (double) tid_set->nlossy * COST_OF_TABLE_PAGE +
+											  (double) tid_set->nrows * rows_filter_cost(so)))
+		return;
+	so->results.tid_set_was_tested = true;
+	use_tid_set(so, rows_test_pages(so));
 }
 
 /*
@@ -418,7 +441,11 @@ improve_tid_set(VectorScan *so)
 		/* only half of the tests, because the LIMIT may be met before all rows are tested */
 		scan_ask_join(so, Min(step.search + step.tests / 2, scan_prefilter_cost(so)));
 	}
-	if (so->query.given && so->results.tid_set != NULL && !so->results.tid_set_was_tested)
+	if (!so->query.given || so->results.tid_set == NULL || so->results.tid_set_was_tested)
+		return;
+	if (so->results.tid_set->nlossy > 0)
+		resolve_lossy_pages(so);
+	else
 		narrow_tid_set(so);
 }
 

@@ -21,6 +21,8 @@
  */
 #define COST_OF_BTREE_ROW 0.1
 #define COST_OF_BITMAP_ROW 0.7
+/* Cost of adding a whole page to the TID set, by way of the bitmap of a BRIN index. */
+#define COST_OF_BITMAP_PAGE 0.3
 /* Cost of evaluating the query's filter on a heap row whose page was prefetched. */
 #define COST_OF_TESTED_ROW 5.0
 /*

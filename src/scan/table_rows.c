@@ -152,7 +152,7 @@ compute_distance(VectorScan *so, RowOrigin origin, double *dist)
 /*
  * Evaluates the predicate of a partial index for the row in so->table->slot. The predicate is
  * prepared on first use, because that requires the privilege to execute its functions. Only
- * predicates with built-in functions get here, so the relation cache's copy does not depend on
+ * predicates with built-in functions are evaluated, so the relation cache's copy does not depend on
  * search_path.
  */
 static bool
@@ -160,6 +160,8 @@ predicate_accepts(VectorScan *so)
 {
 	TableReader *table = so->table;
 
+	if (so->nodes.marks & LEFT_OUT_FILTER_HAS_PREDICATE)
+		return true;
 	if (!table->predicate_is_prepared)
 		table->predicate =
 			ExecPrepareQual(RelationGetIndexPredicate(so->desc->indexRelation), table->estate);
@@ -384,9 +386,8 @@ rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid)
 		!rows_fetch(so, (RowPlace){NODE_NONE}, tid))
 		return false;
 	/*
-	 * `guard` has the conditions that precede the cutoff in the filter. As they are a prefix of the
-	 * filter, this evaluates nothing that rows_examine() did not. If the filter is volatile, it is
-	 * unknown whether the row passes them.
+	 * `guard` is a prefix of the filter, or only the policies in it, which may see any row. If the
+	 * filter is volatile, it is unknown whether the row passes them.
 	 */
 	verdict = rows_examine(so, FROM_INDEX, NULL);
 	if (verdict == ROW_PASSES)

@@ -128,6 +128,11 @@ extern void rows_sort_table(VectorScan *so, int left_out);
  */
 extern void rows_add_unindexed(VectorScan *so, int kinds);
 /*
+ * Returns the rows of so->results.tid_set that are visible and pass the filter. Reads whole pages,
+ * which suits a lossy TID set. The table must be a heap.
+ */
+extern TidSet *rows_test_pages(VectorScan *so);
+/*
  * Returns a RowFilter for a plain index scan with a WHERE clause. It collects the TID set by a
  * sequential scan of the table. Returns NULL if that is not possible, for example if the clause has
  * volatile functions.

@@ -38,6 +38,8 @@ next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, Ro
 	while (internals_next_row(so, &cursor->table, so->table->slot, tid))
 	{
 		CHECK_FOR_INTERRUPTS();
+		if (cursor->table.only != NULL && !tidset_has(cursor->table.only, tid))
+			continue;
 		so->counters.table_rows++;
 		*verdict = rows_examine(so, FROM_TABLE, dist);
 		if (*verdict == ROW_PASSES || *verdict == ROW_IS_NULL || *verdict == ROW_IS_ZERO)
@@ -51,8 +53,9 @@ next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, Ro
 
 /*
  * Returns true if the table is a heap and can be read without showing user code the rows that
- * row-level security hides. So the index's predicate must be built in. The index's expression may
- * have user code only if the scan can evaluate the filter, with its policies, first.
+ * row-level security hides. So the index's predicate must be built in, unless the filter implies
+ * it. The index's expression may have user code only if the scan can evaluate the filter, with its
+ * policies, first. planner/path_use.c has these rules for the planner.
  */
 static bool
 table_can_be_read(const VectorScan *so)
@@ -60,7 +63,8 @@ table_can_be_read(const VectorScan *so)
 	Relation index = so->desc->indexRelation;
 
 	return so->table_pages.rel != NULL && so->nodes.node != NULL &&
-		   expr_is_built_in((Node *) definition_predicate(RelationGetRelid(index))) &&
+		   ((so->nodes.marks & LEFT_OUT_FILTER_HAS_PREDICATE) ||
+			expr_is_built_in((Node *) definition_predicate(RelationGetRelid(index)))) &&
 		   (so->table->tests_filter || expr_is_built_in((Node *) element_expression(index)));
 }
 
@@ -101,17 +105,16 @@ rows_sort_table(VectorScan *so, int left_out)
 		if (verdict == ROW_PASSES)
 		{
 			if (so->results.done == NULL || !tidset_has(so->results.done, &tid))
-				output_add(&so->output, &tid, dist, false);
+				output_add(&so->output, &tid, dist);
 		}
 		else if (!(left_out & (verdict == ROW_IS_NULL ? LEFT_OUT_NO_NULL : LEFT_OUT_NO_ZERO)))
 			continue;
 		else if (marks & LEFT_OUT_ANYWHERE)
 			raise_outdated_plan(so);
 		else if (verdict == ROW_IS_NULL)
-			output_add(&so->output, &tid, marks & LEFT_OUT_NULLS_FIRST ? -INFINITY : INFINITY,
-					   false);
+			output_add(&so->output, &tid, marks & LEFT_OUT_NULLS_FIRST ? -INFINITY : INFINITY);
 		else
-			output_add(&so->output, &tid, marks & LEFT_OUT_ZEROS_FIRST ? -DBL_MAX : DBL_MAX, false);
+			output_add(&so->output, &tid, marks & LEFT_OUT_ZEROS_FIRST ? -DBL_MAX : DBL_MAX);
 	}
 }
 
@@ -131,7 +134,7 @@ add_if_unindexed(VectorScan *so, const ItemPointerData *tid, int kinds)
 		return;
 	verdict = rows_examine(so, FROM_TABLE, &dist);
 	if (verdict == ROW_IS_NULL || verdict == ROW_IS_ZERO)
-		output_add(&so->output, tid, verdict == ROW_IS_NULL ? INFINITY : DBL_MAX, false);
+		output_add(&so->output, tid, verdict == ROW_IS_NULL ? INFINITY : DBL_MAX);
 }
 
 void
@@ -150,22 +153,32 @@ rows_add_unindexed(VectorScan *so, int kinds)
 		ExecClearTuple(so->table->slot);
 	}
 	/* the scan has already read the whole index, so reading the table does not cost much more */
-	else if (so->state->params.nkeys == 0 && rows_may_read_table(so) &&
-			 (so->filter != NULL || so->nodes.may_drop || so->nodes.node->qual != NULL))
+	else if (so->state->params.nkeys == 0 && rows_may_read_table(so))
 		for (TableCursor cursor = {0}; internals_next_row(so, &cursor, so->table->slot, &tid);)
 			add_if_unindexed(so, &tid, kinds);
 }
 
-/* Adds the TIDs of all rows that pass so->table->filter to so->filter->rows. */
+/*
+ * Adds the TIDs of the rows that pass so->table->filter to `rows`; of all, or of those in `only`.
+ */
 static pg_noinline void
-add_passing_rows(VectorScan *so)
+add_passing_rows(VectorScan *so, const TidSet *only, TidSet *rows)
 {
-	PassingCursor cursor = {0};
+	PassingCursor cursor = {.table.only = only};
 	ItemPointerData tid;
 	RowVerdict verdict;
 
 	while (next_passing_row(so, &cursor, &tid, &verdict, NULL))
-		tidset_add(so->filter->rows, &tid);
+		tidset_add(rows, &tid);
+}
+
+TidSet *
+rows_test_pages(VectorScan *so)
+{
+	TidSet *passing = tidset_create(so->scan_cxt);
+
+	add_passing_rows(so, so->results.tid_set, passing);
+	return passing;
 }
 
 /*
@@ -190,7 +203,7 @@ add_rows_at_any_distance(void *arg)
 	so->table->filter = filter_without_cutoff(so);
 	PG_TRY();
 	{
-		add_passing_rows(so);
+		add_passing_rows(so, NULL, so->filter->rows);
 	}
 	PG_FINALLY();
 	{
@@ -214,7 +227,7 @@ collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
 	if (filter_without_cutoff(so) == NULL || !subtransaction_try(add_rows_at_any_distance, so))
 	{
 		tidset_clear(filter->rows);
-		add_passing_rows(so);
+		add_passing_rows(so, NULL, so->filter->rows);
 	}
 	filter->is_complete = true;
 }

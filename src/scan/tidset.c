@@ -91,6 +91,28 @@ tidset_add(TidSet *set, const ItemPointerData *tid)
 	set->nrows++;
 }
 
+void
+tidset_add_page(TidSet *set, BlockNumber block, OffsetNumber last, int nrows)
+{
+	ItemPointerData tid;
+	uint64 end;
+
+	ItemPointerSet(&tid, block, last);
+	tidset_add(set, &tid);
+	end = tidset_position(set, &tid);
+	for (uint64 position = end - (last - 1); position < end;)
+		if (position % 64 == 0 && position + 64 <= end)
+		{
+			set->words[position / 64] = PG_UINT64_MAX;
+			position += 64;
+		}
+		else
+			set_bit(set->words, position++);
+	set->nrows += nrows - 1;
+	set->nlossy++;
+	set->recheck = true;
+}
+
 /* Sets *tid to the next member of the TID set in physical order. Returns false at the end. */
 static inline bool
 next_row(const TidSet *set, TidCursor *cursor, ItemPointerData *tid)
@@ -129,9 +151,8 @@ tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int mos
 	return n;
 }
 
-/* Returns the first block from `block` on that has a row in the set, or InvalidBlockNumber. */
-static BlockNumber
-next_block(const TidSet *set, BlockNumber block)
+BlockNumber
+tidset_next_block(const TidSet *set, BlockNumber block)
 {
 	uint32 number = Min(block / TIDSET_RANGE_BLOCKS, set->nranges - 1);
 	TidSetRange range = set->ranges[number];
@@ -153,7 +174,7 @@ request_group(const TidSet *set, TidCursor *cursor, PageReader *table, BlockNumb
 	cursor->group_size = Min(Max(2 * cursor->group_size, FIRST_GROUP_PAGES), MAX_GROUP_PAGES);
 	for (int i = 0; i < cursor->group_size; i++)
 	{
-		BlockNumber next = next_block(set, cursor->requested_end);
+		BlockNumber next = tidset_next_block(set, cursor->requested_end);
 
 		if (next == InvalidBlockNumber)
 		{
@@ -190,5 +211,5 @@ void
 tidset_clear(TidSet *set)
 {
 	memset(set->words, 0, set->nwords * sizeof(uint64));
-	set->nrows = 0;
+	set->nrows = set->nlossy = 0;
 }

@@ -36,6 +36,7 @@ typedef struct TidSet
 	uint32 nwords;
 	uint32 size; /* allocated length of `words` */
 	int64 nrows;
+	int64 nlossy; /* number of pages that tidset_add_page() has added */
 	/* members may fail the index conditions that selected them, as with a lossy bitmap */
 	bool recheck;
 } TidSet;
@@ -56,6 +57,10 @@ typedef struct TidCursor
 extern TidSet *tidset_create(MemoryContext cxt);
 /* Adds a TID, and counts it in `nrows` even if it was present. Raises an error if it is invalid. */
 extern void tidset_add(TidSet *set, const ItemPointerData *tid);
+/* Adds the offsets 1 to `last` of a page, counts them as `nrows` rows, and sets `recheck`. */
+extern void tidset_add_page(TidSet *set, BlockNumber block, OffsetNumber last, int nrows);
+/* Returns the first block from `block` on that has a row in the set, or InvalidBlockNumber. */
+extern BlockNumber tidset_next_block(const TidSet *set, BlockNumber block);
 /* Copies the next TIDs in physical order to `tids`, at most `most`. Returns their number. */
 extern int tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int most);
 /*

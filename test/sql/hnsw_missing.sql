@@ -110,10 +110,10 @@ SELECT scan, n, is_right FROM ask('SELECT id FROM item '
 SET hnswc.filtered_scan = force;
 SELECT n, is_right FROM ask('SELECT id FROM item WHERE id > 2000 ORDER BY v <-> target()');
 RESET hnswc.filtered_scan;
--- All other plans are disabled: then rows without a vector may be missing, but only at the end of
--- an order by distance.
+-- All other plans are disabled: then the scan adds the rows without a vector at the end.
 SET enable_seqscan = off;
-SELECT query, scan, is_right FROM ask_all() WHERE NOT is_right OR query ~ 'target\(\)$';
+-- Beyond the last vector, any of the nulls are right.
+SELECT query, scan, n, is_right FROM ask_all() WHERE NOT is_right OR query ~ 'target\(\)$';
 -- the plan of a cursor
 EXPLAIN (COSTS OFF) DECLARE c CURSOR FOR SELECT id FROM item ORDER BY v <-> target();
 RESET enable_seqscan;

@@ -293,18 +293,13 @@ SELECT b.id, (SELECT most FROM s) FROM item b, s WHERE :near;
 -- a column that USING has merged uses only its two sources
 SELECT id FROM item b JOIN (SELECT 7::numeric(5) AS id, * FROM (:bad) x WHERE most < 1 LIMIT 1) s
 	USING (id) WHERE :near;
--- Columns that it uses are computed, even if PostgreSQL would have skipped them.
+-- Nor are those that a CASE skips, or that an outer query does not use.
 \set skipped 'SELECT b.id, CASE WHEN b.id < 0 THEN bad END FROM item b, (' :bad ' WHERE id = 1) s'
 :skipped WHERE :near;
 SELECT id FROM (SELECT b.id, s.* FROM item b, (SELECT * FROM (:bad) x WHERE most < 1 LIMIT 1) s
 	WHERE :near) outer_query;
+-- A column that a condition mentions counts as used.
 SELECT b.id FROM item b, (:bad ORDER BY id LIMIT 1) s WHERE (true OR bad > 0) AND :near;
--- The remedies are to turn the rewrite off, or to write a scalar subquery.
-SET hnswc.rewrite = off;
-:skipped WHERE :near;
-RESET hnswc.rewrite;
-SELECT b.id, CASE WHEN b.id < 0 THEN (SELECT bad FROM (:bad WHERE id = 1) s) END FROM item b
-WHERE v <=> :'seventh' < (SELECT most FROM settings WHERE id = 1) ORDER BY v <=> :'seventh' LIMIT 4;
 -- A security barrier prevents the rewrite.
 CREATE VIEW barrier WITH (security_barrier) AS SELECT v FROM item WHERE id = 7 LIMIT 1;
 SELECT * FROM ask('SELECT b.id FROM item b, barrier a ORDER BY a.v <=> b.v LIMIT 2');

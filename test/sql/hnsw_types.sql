@@ -45,7 +45,7 @@ BEGIN
 	EXECUTE format('SELECT count(*), count(*) - count(DISTINCT id)
 		FROM (SELECT id FROM t ORDER BY %I %s %L) s', col, op, query)
 		INTO n, missed;
-	n := n - (SELECT count(*) FROM t WHERE h IS NOT NULL);
+	n := n - (SELECT count(*) FROM t);
 	DELETE FROM t WHERE id > 10000;
 	DROP INDEX t_idx;
 	RETURN format('recall above 0.97: %s, rows too many: %s, twice: %s', good >= 194, n, missed);

@@ -51,6 +51,9 @@ extern const IndexOptInfo *filtered_path_index(const Path *path, OpExpr **distan
  * Sets *guard to an expression without columns that tells whether the condition applies, here that
  * $1 is not null. Returns NULL if `restriction` has no such form, or if using the condition in an
  * index scan could raise an error or leak rows that row-level security hides.
+ *
+ * For a policy with an access list, returns rewrite_policy_keys(), and a guard that is true for
+ * few keys, and null for many.
  */
 extern Expr *filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 										 const RestrictInfo *restriction, Expr **guard);
@@ -78,9 +81,10 @@ extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitma
  * distance (an OpExpr with the indexed expression on the left), the list of the bitmap's
  * conditions, and the list of guards.
  *
- * A guard is an expression without columns, such as $1 IS NOT NULL. Bitmap i may be used only if
- * guard i is true; bitmaps after the last guard are always usable. If there are several bitmaps, or
- * a guard, the list of conditions is empty, and the node's qual checks all conditions.
+ * A guard is an expression without columns, such as $1 IS NOT NULL. Bitmap i must not be used if
+ * guard i is false. A null guard says that it is usable, but costly to start. Bitmaps after the
+ * last guard are always usable. If there are several bitmaps, or a guard, the list of conditions is
+ * empty, and the node's qual checks all conditions.
  */
 extern const CustomScanMethods filtered_scan_methods;
 

@@ -4,7 +4,7 @@
  *	the query has                                 guard                     condition
  *	$1 IS NULL OR owner = $1                      ($1 IS NULL) IS NOT TRUE  owner = $1
  *	owner = coalesce($1, owner)                   $1 IS NOT NULL            owner = $1
- *	CASE WHEN $1 > 0 THEN owner = $1 ELSE true    $1 > 0                    owner = $1
+ *	CASE WHEN $1 > 0 THEN owner = $1 ELSE true    ($1 > 0) IS TRUE          owner = $1
  *
  * No index supports the forms on the left. So each is divided into an indexable condition and a
  * "guard", which tells whether the condition applies and is the same for all rows. If the guard is
@@ -22,17 +22,13 @@
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "planner/filtered/filtered.h"
+#include "planner/rewrite/rewrite.h"
 #include "query/expression.h"
 
 static Expr *
 not_true(Expr *expr)
 {
-	BooleanTest *test = makeNode(BooleanTest);
-
-	test->arg = expr;
-	test->booltesttype = IS_NOT_TRUE;
-	test->location = -1;
-	return (Expr *) test;
+	return (Expr *) expr_boolean_test((Node *) expr, IS_NOT_TRUE);
 }
 
 static Expr *
@@ -76,7 +72,7 @@ from_case(const CaseExpr *clause, Expr **guard)
 
 	if (clause->arg != NULL || list_length(clause->args) > 1 || !expr_is_fixed((Node *) when->expr))
 		return NULL;
-	*guard = in_then ? when->expr : not_true(when->expr);
+	*guard = (Expr *) expr_boolean_test((Node *) when->expr, in_then ? IS_TRUE : IS_NOT_TRUE);
 	return in_then ? when->result : clause->defresult;
 }
 
@@ -144,16 +140,22 @@ filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 							const RestrictInfo *restriction, Expr **guard)
 {
 	Expr *clause = restriction->clause;
-	Expr *condition = NULL;
+	List *are_few = NIL;
+	Expr *keys = rewrite_policy_keys(clause, &are_few);
+	Expr *condition = keys;
 
-	if (is_orclause(clause))
+	if (keys != NULL)
+		*guard = make_orclause(list_make2(make_ands_explicit(are_few), makeBoolConst(false, true)));
+	else if (is_orclause(clause))
 		condition = from_or((BoolExpr *) clause, guard);
 	else if (IsA(clause, CaseExpr))
 		condition = from_case((CaseExpr *) clause, guard);
 	else if (IsA(clause, OpExpr))
 		condition = from_coalesce((OpExpr *) clause, guard);
+	/* the subquery for a policy's keys fails only if the policy's own does */
 	if (condition == NULL ||
-		has_failing_value((Node *) list_make2(*guard, condition), subquery_results(root)))
+		(keys == NULL &&
+		 has_failing_value((Node *) list_make2(*guard, condition), subquery_results(root))))
 		return NULL;
 	/*
 	 * An index scan evaluates the condition before row-level security policies and the conditions

@@ -19,6 +19,7 @@
 #include "postgres.h"
 
 #include <float.h>
+#include <math.h>
 
 #include "access/genam.h"
 #include "access/relscan.h"
@@ -53,6 +54,11 @@ typedef struct Child
 	 * IS NULL OR owner = $1` with a null $1.
 	 */
 	bool is_usable;
+	/*
+	 * The bitmap is for an access list with many keys. It cannot return a row before it has read
+	 * all of them, so it is used only if a search finds too few rows.
+	 */
+	bool has_many_keys;
 	TidSet *rows;        /* the TIDs read from this child so far */
 	IndexScanDesc btree; /* direct scan of the child's btree; NULL until read_btree() opens it */
 } Child;
@@ -73,7 +79,9 @@ typedef struct FilteredScanState
 	List *guards;
 	Child *children;
 	int nchildren;
-	Child *first; /* first bitmap plan whose filter applies (is_usable), or NULL */
+	/* the first usable child, but not one with many keys if there are others; or NULL */
+	Child *first;
+	Child *whole; /* the child whose bitmap is built in full on request, or NULL */
 	MemoryContext tid_set_cxt;
 	/*
 	 * Lets the vector index scan request the TIDs of matching rows from the bitmap plans in
@@ -162,6 +170,8 @@ init_slot(FilteredScanState *node, EState *estate)
 	ScanState *ss = &node->css.ss;
 	Relation heap = ss->ss_currentRelation;
 
+	/* a subquery that is listed twice would double the time of each walk of the plan */
+	ss->ps.subPlan = NIL;
 	EXEC_INIT_SCAN_TUPLE_SLOT(estate, ss, heap);
 	ExecAssignScanProjectionInfo(ss);
 	ss->ps.qual = ExecInitQual(ss->ps.plan->qual, &ss->ps);
@@ -187,12 +197,17 @@ init_order(FilteredScanState *node)
 	node->query = ExecInitExpr((Expr *) lsecond(distance->args), &node->css.ss.ps);
 }
 
-/* Returns true if a bitmap is the result of one scan of a btree. */
-static bool
-is_btree_scan(const PlanState *child)
+/* Returns the way in which a child finds its TIDs. */
+static TidSetOrigin
+origin_of(const Child *child)
 {
-	return IsA(child, BitmapIndexScanState) &&
-		   ((const BitmapIndexScanState *) child)->biss_RelationDesc->rd_rel->relam == BTREE_AM_OID;
+	Oid method = IsA(child->plan, BitmapIndexScanState) && !child->has_many_keys
+					 ? ((BitmapIndexScanState *) child->plan)->biss_RelationDesc->rd_rel->relam
+					 : InvalidOid;
+
+	return method == BTREE_AM_OID  ? TIDS_FROM_BTREE
+		   : method == BRIN_AM_OID ? TIDS_FROM_RANGES
+								   : TIDS_FROM_BITMAP;
 }
 
 static void
@@ -269,7 +284,8 @@ read_btrees(FilteredScanState *node, double most)
 		double turn = Min(node->first->rows->nrows + ROWS_PER_TURN, most);
 
 		for (Child *child = node->first; child < node->children + node->nchildren; child++)
-			if (child->is_usable && is_btree_scan(child->plan) && read_btree(node, child, turn))
+			if (child->is_usable && origin_of(child) == TIDS_FROM_BTREE &&
+				read_btree(node, child, turn))
 			{
 				node->filter.rows = child->rows;
 				node->filter.expected = child->plan->plan->plan_rows;
@@ -280,14 +296,15 @@ read_btrees(FilteredScanState *node, double most)
 	return false;
 }
 
-/*
- * Runs a child's bitmap plan and copies the bitmap to the TID set node->filter.rows. For a lossy
- * page, adds all possible offsets and flags the TID set as needing a recheck.
- */
+/* Runs a child's bitmap plan, and copies the bitmap to the child's TID set. */
 static void
-read_bitmap(FilteredScanState *node, PlanState *child)
+read_bitmap(FilteredScanState *node, Child *child)
 {
-	Node *bitmap = MultiExecProcNode(child);
+	const FormData_pg_class *table = node->css.ss.ss_currentRelation->rd_rel;
+	int rows_per_page = table->relpages > 0 && table->reltuples > 0
+							? (int) Min(ceil(table->reltuples / table->relpages), TBM_MAX_ROWS)
+							: TBM_MAX_ROWS;
+	Node *bitmap = MultiExecProcNode(child->plan);
 	OffsetNumber offsets[TBM_MAX_ROWS];
 	BitmapPages pages;
 
@@ -299,20 +316,24 @@ read_bitmap(FilteredScanState *node, PlanState *child)
 		int n = BITMAP_ROWS(&pages, offsets);
 		bool is_lossy = n < 0;
 
-		for (int i = 0; i < (is_lossy ? TBM_MAX_ROWS : n); i++)
+		if (is_lossy)
+			tidset_add_page(child->rows, BITMAP_BLOCK(&pages), TBM_MAX_ROWS, rows_per_page);
+		for (int i = 0; i < n; i++)
 		{
 			ItemPointerData tid;
 
-			ItemPointerSet(&tid, BITMAP_BLOCK(&pages), is_lossy ? i + 1 : offsets[i]);
-			tidset_add(node->filter.rows, &tid);
+			ItemPointerSet(&tid, BITMAP_BLOCK(&pages), offsets[i]);
+			tidset_add(child->rows, &tid);
 		}
-		node->filter.rows->recheck |= is_lossy || BITMAP_RECHECK(&pages);
+		child->rows->recheck |= BITMAP_RECHECK(&pages);
 		node->lossy += is_lossy;
 		node->rows += Max(n, 0);
 		CHECK_FOR_INTERRUPTS();
 	}
 	BITMAP_END(&pages);
 	tbm_free((TIDBitmap *) bitmap);
+	node->filter.rows = child->rows;
+	node->filter.expected = child->plan->plan->plan_rows;
 }
 
 /*
@@ -327,7 +348,7 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 	MemoryContext old = MemoryContextSwitchTo(node->css.ss.ps.state->es_query_cxt);
 	bool is_complete = true;
 
-	if (filter->origin == TIDS_FROM_BTREE)
+	if (!isinf(most) || node->whole == NULL)
 		is_complete = read_btrees(node, most);
 	else
 	{
@@ -336,17 +357,14 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 		 * explicitly, because the executor does so only if the child's own parameters have changed.
 		 */
 		if (node->guards != NIL)
-			ExecReScan(node->first->plan);
-		read_bitmap(node, node->first->plan);
+			ExecReScan(node->whole->plan);
+		read_bitmap(node, node->whole);
 	}
 	MemoryContextSwitchTo(old);
 	filter->is_complete = is_complete;
 }
 
-/*
- * Sets is_usable of each child bitmap plan by evaluating its guard. Returns true if is_usable has
- * changed for any child.
- */
+/* Sets the flags of each child by evaluating its guard. Returns true if any of them has changed. */
 static bool
 test_guards(FilteredScanState *node)
 {
@@ -354,15 +372,16 @@ test_guards(FilteredScanState *node)
 
 	for (int i = 0; i < node->nchildren; i++)
 	{
-		bool isnull;
-		bool is_usable =
-			i >= list_length(node->guards) ||
-			(DatumGetBool(ExecEvalExprSwitchContext(list_nth(node->guards, i),
-													node->css.ss.ps.ps_ExprContext, &isnull)) &&
-			 !isnull);
+		Child *child = &node->children[i];
+		bool isnull = false;
+		bool is_usable = i >= list_length(node->guards) ||
+						 DatumGetBool(ExecEvalExprSwitchContext(
+							 list_nth(node->guards, i), node->css.ss.ps.ps_ExprContext, &isnull)) ||
+						 isnull;
 
-		changed |= is_usable != node->children[i].is_usable;
-		node->children[i].is_usable = is_usable;
+		changed |= is_usable != child->is_usable || isnull != child->has_many_keys;
+		child->is_usable = is_usable;
+		child->has_many_keys = isnull;
 	}
 	return changed;
 }
@@ -375,27 +394,34 @@ test_guards(FilteredScanState *node)
 static void
 reset_filter(FilteredScanState *node)
 {
-	PlanState *first;
+	Child *many_keys = NULL;
 
 	MemoryContextReset(node->tid_set_cxt);
 	node->first = NULL;
-	for (int i = node->nchildren - 1; i >= 0; i--)
+	for (Child *child = node->children + node->nchildren; child-- > node->children;)
 	{
-		node->children[i].rows = tidset_create(node->tid_set_cxt);
-		if (node->children[i].is_usable)
-			node->first = &node->children[i];
+		child->rows = tidset_create(node->tid_set_cxt);
+		if (child->has_many_keys)
+			many_keys = child;
+		else if (child->is_usable)
+			node->first = child;
 	}
+	if (node->first == NULL)
+		node->first = many_keys;
 	node->filter.is_complete = false;
 	node->filter.rows = NULL;
 	node->filter.collect = NULL;
 	if (node->first == NULL)
 		return;
-	first = node->first->plan;
 	node->filter.rows = node->first->rows;
 	node->filter.collect = collect_rows;
-	node->filter.origin = is_btree_scan(first) ? TIDS_FROM_BTREE : TIDS_FROM_BITMAP;
-	node->filter.expected = first->plan->plan_rows;
-	node->filter.collect_cost = first->plan->total_cost / Max(cpu_tuple_cost, DBL_MIN);
+	node->filter.origin = origin_of(node->first);
+	node->filter.expected = node->first->plan->plan->plan_rows;
+	node->whole = node->filter.origin == TIDS_FROM_BTREE ? many_keys : node->first;
+	node->filter.has_many_keys = node->whole != NULL && node->whole->has_many_keys;
+	if (node->whole != NULL)
+		node->filter.collect_cost =
+			node->whole->plan->plan->total_cost / Max(cpu_tuple_cost, DBL_MIN);
 }
 
 /* Starts or restarts the index scan, with the current value of the vector to search for. */

@@ -146,6 +146,17 @@ add_blocking_work(PlanState *node, void *arg)
 		work->may_block |= lookup.may_block;
 		return add_blocking_work(outerPlanState(node), work);
 	}
+	/* a Limit reads the part of its input that the planner has charged for */
+	if (IsA(node, LimitState))
+	{
+		BlockingWork input = {work->selectivity, .in_cte = work->in_cte};
+
+		(void) add_blocking_work(outerPlanState(node), &input);
+		work->cost +=
+			input.cost * Min(node->plan->total_cost / Max(outerPlan(node->plan)->total_cost, 1), 1);
+		work->may_block |= input.may_block;
+		return false;
+	}
 	/*
 	 * Add the plan of a CTE that has not run to its end, but not the CTEs that it reads in turn.
 	 * Each may read the next one twice, so following all of them could take exponential time.

@@ -100,6 +100,7 @@ typedef struct RewriteWalk
 {
 	const QueryLevel *outer; /* the enclosing query, or NULL */
 	bool knows_params;       /* see rewrite_queries() */
+	RewriteResult *result;
 } RewriteWalk;
 
 /*
@@ -113,7 +114,7 @@ rewrite_query(Node *node, void *arg)
 	Query *query = (Query *) node;
 	const RewriteWalk *walk = arg;
 	QueryLevel level = {query, walk->outer};
-	RewriteWalk inner = {&level, walk->knows_params};
+	RewriteWalk inner = {&level, walk->knows_params, walk->result};
 	bool has_values = false;
 
 	if (node == NULL)
@@ -126,15 +127,18 @@ rewrite_query(Node *node, void *arg)
 	{
 		order_by_unrounded(&level);
 		rewrite_limit_union(&level);
-		has_values = rewrite_one_row_table(&level, walk->knows_params);
+		has_values = rewrite_one_row_table(&level, walk->knows_params, walk->result);
 	}
 	if (!has_values)
 		rewrite_inputs(&level, walk->knows_params);
 	return query_tree_walker(query, rewrite_query, &inner, 0);
 }
 
-void
+RewriteResult
 rewrite_queries(Query *parse, bool knows_params)
 {
-	(void) rewrite_query((Node *) parse, &(RewriteWalk){NULL, knows_params});
+	RewriteResult result = {0};
+
+	(void) rewrite_query((Node *) parse, &(RewriteWalk){NULL, knows_params, &result});
+	return result;
 }

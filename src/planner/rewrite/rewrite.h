@@ -6,7 +6,10 @@
  *	rewrite_union.c    searches of a UNION ALL
  *	rewrite_window.c   window functions that number rows by distance
  *	rewrite_one_row.c  distances from a value in a table of one row
- *	rewrite_join.c     finds join conditions and builds subqueries, for rewrite_one_row.c
+ *	rewrite_input.c    distances from the result of a function in FROM, or of a query without FROM
+ *	rewrite_policy.c   policies with an access list
+ *	one_row.[ch]       finds tables of one row, for rewrite_one_row.c and rewrite_input.c
+ *	rewrite_join.c     finds join conditions and builds subqueries
  *	rewrite_cte.c      finds WITH queries and subqueries, and tells whether they are correlated
  *	rewrite_index.c    whether a table has an index that a rewritten query can use
  */
@@ -26,6 +29,13 @@ typedef struct QueryLevel
 	const struct QueryLevel *outer; /* NULL for the top-level query */
 } QueryLevel;
 
+/* What the planner has to know about a rewritten statement. */
+typedef struct RewriteResult
+{
+	/* an added scalar subquery may raise an error, so it must run only if its value is needed */
+	bool needs_lazy_subqueries;
+} RewriteResult;
+
 /* rewrite.c */
 
 /*
@@ -33,7 +43,7 @@ typedef struct QueryLevel
  * which a vector index can provide the order by distance. `knows_params` is true for a custom plan,
  * in which the planner replaces the statement's parameters by their values.
  */
-extern void rewrite_queries(Query *parse, bool knows_params);
+extern RewriteResult rewrite_queries(Query *parse, bool knows_params);
 
 /* rewrite_cte.c */
 
@@ -125,12 +135,31 @@ extern void rewrite_limit_union(const QueryLevel *level);
  * with at most one row, replaces that column by a scalar subquery, which an index scan can use.
  * Returns true if it has changed the query.
  */
-extern bool rewrite_one_row_table(const QueryLevel *level, bool knows_params);
+extern bool rewrite_one_row_table(const QueryLevel *level, bool knows_params,
+								  RewriteResult *result);
+
+/* rewrite_input.c */
+
 /*
- * Does the same for any query with a LIMIT, including those with other joins, window functions or
- * groups, but only if the table is a non-volatile scalar function or a query without FROM.
+ * Does the same as rewrite_one_row_table() for any query with a LIMIT, including those with other
+ * joins, window functions or groups, but only if the table is a non-volatile scalar function or a
+ * query without FROM.
  */
 extern void rewrite_inputs(const QueryLevel *level, bool knows_params);
+
+/* rewrite_policy.c */
+
+/*
+ * Adds conditions of the form column = ANY (array) to the row-level security policies of searched
+ * tables, for their subqueries with IN and EXISTS. The policies pass the same rows as before.
+ */
+extern void rewrite_policies(Query *parse);
+/*
+ * Returns a condition that follows from a policy and has these arrays in place of its subqueries,
+ * or NULL if rewrite_policies() has added none. `policy` is a condition in the planner. For each
+ * array, appends to *are_few a cheap condition without columns that is true only if it is short.
+ */
+extern Expr *rewrite_policy_keys(Expr *policy, List **are_few);
 
 /* rewrite_join.c */
 
@@ -155,6 +184,8 @@ extern List *joins_conditions(const Joins *joins);
  * other tables except those in `given`. Tables are identified by their range table indexes.
  */
 extern List *joins_conditions_on(const Joins *joins, Index table, const Bitmapset *given);
+/* Returns the conditions that limit a distance, and have columns of more than one table. */
+extern List *joins_thresholds(const Joins *joins);
 /*
  * Returns the query SELECT expr FROM table WHERE conditions, for use as a subquery of `outer`.
  * `table` is an index into outer's range table. That entry must not be a subquery or have row-level

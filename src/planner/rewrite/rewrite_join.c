@@ -1,7 +1,7 @@
 /*
  * rewrite_join.c: the joins of a query that is rewritten.
  *
- * rewrite_one_row.c replaces references to a joined table with at most one row by subqueries:
+ * A rewrite replaces references to a joined table with at most one row by subqueries:
  *
  *	(SELECT expression FROM table WHERE the conditions on that table)
  *
@@ -16,6 +16,7 @@
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
 #include "planner/rewrite/rewrite.h"
+#include "query/chain.h"
 #include "query/expression.h"
 #include "query/order.h"
 #include "rewrite/rewriteManip.h"
@@ -78,6 +79,20 @@ joins_conditions_on(const Joins *joins, Index table, const Bitmapset *given)
 			own = lappend(own, lfirst(cell));
 	}
 	return own;
+}
+
+List *
+joins_thresholds(const Joins *joins)
+{
+	List *found = NIL;
+	Bound bound;
+	ListCell *cell;
+
+	foreach (cell, joins_conditions(joins))
+		if (bound_find(lfirst(cell), &bound) &&
+			bms_membership(pull_varnos(NULL, lfirst(cell))) == BMS_MULTIPLE)
+			found = lappend(found, lfirst(cell));
+	return found;
 }
 
 /*

@@ -56,6 +56,7 @@ limit_part(Query *outer, Query *part)
 		part->sortClause = lappend(part->sortClause, clause);
 	}
 	part->limitCount = in_part(outer, part, order_limit_with_offset(outer));
+	part->limitOffset = order_copied_offset(outer);
 	part->limitOption = LIMIT_OPTION_COUNT;
 }
 

@@ -8,6 +8,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "access/stratnum.h"
 #include "catalog/pg_class.h"
 #include "compat.h"
@@ -28,6 +30,7 @@
 #include "planner/standard_paths.h"
 #include "planner/unindexed_rows.h"
 #include "query/chain.h"
+#include "query/expression.h"
 #include "query/left_out.h"
 #include "utils/typcache.h"
 
@@ -68,6 +71,8 @@ make_plain_search(PlannerInfo *search, PathKey *key, double rows)
 	*query = *search->parse;
 	query->groupClause = query->distinctClause = NIL;
 	query->hasAggs = query->hasDistinctOn = false;
+	query->limitCount = expr_int8((int64) ceil(rows));
+	query->limitOffset = NULL;
 	query->limitOption = LIMIT_OPTION_COUNT;
 	search->parse = query;
 	search->hasHavingQual = false;

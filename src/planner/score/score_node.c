@@ -7,13 +7,14 @@
  * than the bound is ready to be returned. Source: the threshold algorithm of Fagin, Lotem and Naor
  * (PODS 2001).
  *
- * The node returns its first row when LIMIT + OFFSET rows are ready, or when it has read all rows.
- * Its second child, the exact plan, runs instead if rows may be needed that the input lacks, if the
+ * The node returns its first row when LIMIT rows are ready, or when it has read all rows. Its
+ * second child, the exact plan, runs instead if rows may be needed that the input lacks, if the
  * scans have used up their budget of rows, or if the ready rows do not fit in half of work_mem.
  *
- * A join above the node may ask for more rows than the LIMIT. Then a row of the input or of the
- * exact plan is skipped unless its score is worse than the last score returned. All rows with equal
- * scores become ready together, so no row is returned twice.
+ * An OFFSET, or a join above the node, asks for more rows than the LIMIT. Then a row of the input
+ * or of the exact plan is skipped unless its score is worse than the last score returned. All rows
+ * with equal scores become ready together, so no row is returned twice. The OFFSET has no influence
+ * on the rows that the node returns, so all result pages are parts of one sequence.
  */
 #include "postgres.h"
 
@@ -39,7 +40,7 @@
  */
 #define MAX_BLOCK_SIZE (16 * 1024)
 /*
- * The index scans below the node search for this many times LIMIT + OFFSET nearest rows at once.
+ * The index scans below the node search for this many times LIMIT nearest rows at once.
  * The node reads more rows than it returns, because the nearest need not score best.
  */
 #define SORTED_PER_ROW 2
@@ -108,7 +109,8 @@ typedef struct ScoreState
 	RowOrder within;
 	RowStore rows;
 	bool started;   /* a row has been asked for since the last rescan */
-	bool has_run;   /* the node has run before, so its children need a rescan at the next start */
+	int64 nstarts;  /* after the first start, the children need a rescan */
+	double most;    /* no more rows are asked for: LIMIT + OFFSET, or ALL_ROWS */
 	bool has_ended; /* the input (the child ordered by distance) has no more rows */
 	bool is_exact;  /* the node has switched to the exact plan, which uses no vector index */
 	int64 nread;    /* number of rows read from the input since the last rescan */
@@ -443,37 +445,52 @@ read_rows(ScoreState *node, double wanted)
 }
 
 /*
- * Resets the node before the first row of a scan or rescan. Returns the number of rows that the
- * query is known to need, usually LIMIT + OFFSET.
+ * Prepares a child for its first row since the node's last rescan. A child with changed parameters
+ * is rescanned by the executor when it is asked for a row.
  */
+static void
+restart_child(const ScoreState *node, PlanState *child)
+{
+	if (node->nstarts > 1 && child->chgParam == NULL)
+		ExecReScan(child);
+}
+
+/* Resets the node before the first row of a scan or rescan. Returns the LIMIT. */
 static double
 start(ScoreState *node)
 {
 	ScanNodes above = running_nodes_above(&node->reader.css.ss.ps);
-	double wanted = running_limit(&above) + running_offset(&above);
+	double wanted = Max(running_limit(&above), 1);
 	bool is_all =
 		above.is_direct && !above.may_drop && above.limit->limitOption == LIMIT_OPTION_COUNT;
-	ListCell *cell;
 
-	ExecSetTupleBound(is_all && wanted < ALL_ROWS ? (int64) wanted : -1, exact_of(node));
-	/*
-	 * Rescan the children only now, because a Sort has to see the tuple bound set above to decide
-	 * whether it can reuse its result. A child with changed parameters is rescanned by the executor
-	 * when it is asked for a row.
-	 */
-	foreach (cell, node->reader.css.custom_ps)
-		if (node->has_run && ((PlanState *) lfirst(cell))->chgParam == NULL)
-			ExecReScan(lfirst(cell));
-	wanted = Max(wanted, 1);
+	node->most = is_all ? wanted + running_offset(&above) : ALL_ROWS;
+	node->nstarts++;
+	restart_child(node, input_of(node));
 	reset_rows(node);
 	node->reader.rows = wanted * SORTED_PER_ROW;
 	node->budget = intVal(private_of(node, SCORE_BUDGET));
 	node->end = SCAN_END_UNKNOWN;
-	node->started = node->has_run = true;
+	node->started = true;
 	node->is_exact = node->has_ended = false;
 	node->nread = 0;
 	node->last_key = NAN;
 	return wanted;
+}
+
+/* Switches to the exact plan. */
+static void
+start_exact(ScoreState *node)
+{
+	/* after the first row, the number of rows that next_exact() has to skip is unknown */
+	bool is_bounded = isnan(node->last_key) && node->most < ALL_ROWS;
+
+	/* a Sort has to see the bound before its rescan, to decide whether it can reuse its result */
+	ExecSetTupleBound(is_bounded ? (int64) node->most : -1, exact_of(node));
+	restart_child(node, exact_of(node));
+	reset_rows(node);
+	node->is_exact = true;
+	node->exact_runs++;
 }
 
 /*
@@ -519,11 +536,7 @@ score_exec(CustomScanState *css)
 
 	if (!node->is_exact && rows->nreturned == list_length(rows->ready) &&
 		(wanted > intVal(private_of(node, SCORE_BUDGET)) || !read_rows(node, wanted)))
-	{
-		reset_rows(node);
-		node->is_exact = true;
-		node->exact_runs++;
-	}
+		start_exact(node);
 	if (node->is_exact)
 		return next_exact(node);
 	if (rows->ready == NIL)

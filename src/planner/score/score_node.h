@@ -42,7 +42,7 @@ typedef struct ScoreQuery
 	List *order;  /* sort keys of the result; the first (the score) contains the distance */
 	List *group;  /* keys of GROUP BY or DISTINCT ON; NIL if the query has no groups */
 	List *within; /* sort keys within a group; only the group's first row is returned */
-	double limit; /* expected LIMIT + OFFSET */
+	double limit; /* expected LIMIT, without the OFFSET */
 } ScoreQuery;
 
 /* Requirements for a score node's input: the child that returns the query's rows nearest first. */

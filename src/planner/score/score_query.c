@@ -24,6 +24,7 @@
 #include "optimizer/paths.h"
 #include "optimizer/planner.h"
 #include "optimizer/tlist.h"
+#include "planner/limit.h"
 #include "planner/score/score_node.h"
 #include "query/expression.h"
 #include "query/order.h"
@@ -209,14 +210,15 @@ find_groups(const PlannerInfo *root, ScoreQuery *ranking)
 static bool
 has_limit(const PlannerInfo *root)
 {
-	return root->parse->limitCount != NULL && root->tuple_fraction > 0 &&
-		   root->sort_pathkeys != NIL && root->parse->setOperations == NULL;
+	return order_has_limit(root->parse) && root->tuple_fraction > 0 && root->sort_pathkeys != NIL &&
+		   root->parse->setOperations == NULL;
 }
 
-/* Returns the expected LIMIT + OFFSET of a query level that has a LIMIT. */
+/* Returns the expected LIMIT of a query level that has one, and plans the level without OFFSET. */
 static double
-expected_limit(const PlannerInfo *root)
+expected_limit(PlannerInfo *root)
 {
+	limit_ignore_offset(root);
 	return root->tuple_fraction >= 1 ? root->tuple_fraction : EXPECTED_LIMIT;
 }
 
@@ -240,7 +242,7 @@ void
 score_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
 {
 	const Query *query = root->parse;
-	ScoreQuery ranking = {.limit = expected_limit(root)};
+	ScoreQuery ranking = {0};
 	Chain chain;
 	Path *path;
 
@@ -262,6 +264,7 @@ score_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
 	 * cannot supply the result. Take the cheapest, which is first in pathlist.
 	 */
 	path = copy_sorted_path(linitial(ordered->pathlist));
+	ranking.limit = expected_limit(root);
 	if (path != NULL && (path = score_path(root, &ranking, path)) != NULL)
 		add_path(ordered, path);
 }
@@ -293,7 +296,7 @@ void
 score_add_to_subquery(PlannerInfo *root, RelOptInfo *rel)
 {
 	PlannerInfo *subroot = rel->subroot;
-	ScoreQuery ranking = {.limit = expected_limit(root)};
+	ScoreQuery ranking = {0};
 	RelOptInfo *result;
 	PathKey *outer;
 	PathKey *inner;
@@ -315,6 +318,7 @@ score_add_to_subquery(PlannerInfo *root, RelOptInfo *rel)
 	inner = score_pathkey(subroot, score, !PATHKEY_IS_ASCENDING(outer), outer->pk_nulls_first);
 	if (inner == NULL)
 		return;
+	ranking.limit = expected_limit(root);
 	result = fetch_upper_rel(subroot, UPPERREL_FINAL, NULL);
 	path = score_path(subroot, &ranking,
 					  (Path *) create_sort_path(subroot, result, result->cheapest_total_path,
