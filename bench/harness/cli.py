@@ -146,6 +146,11 @@ def create_parser():
                                         "time of a search by source directory"), None, 10, [.95])
     option("--filter", default="none", help="as for search")
 
+    filtered = add_measurement(commands, "selectivity", "selectivity.measure",
+                               "CPU time with the filters and the table of VectorDBBench")
+    add_timing(filtered, 3, None, (.95, .99))
+    filtered.set_defaults(k=100, queries=50)
+
     joined = add_measurement(commands, "joins", "joins.measure",
                              "CPU time of searches that are filtered by other tables",
                              sides=("hnswc", "pgvector"))

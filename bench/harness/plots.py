@@ -21,12 +21,14 @@ CONTENTS = {"fashion-mnist-784": "images of clothes",
 @dataclass
 class Panel:
     title: str
-    lines: dict  # by side, a list of (recall, QPS)
+    x: str  # names of columns
+    y: str
+    lines: dict  # by side, a list of (x, y)
 
 
-def panel(title, rows):
-    return Panel(title, {side: [(row["recall"], row["qps"]) for row in rows if row["side"] == side]
-                         for side in tables.unique(row["side"] for row in rows)})
+def panel(title, x, y, rows):
+    return Panel(title, x, y, {side: [(row[x], row[y]) for row in rows if row["side"] == side]
+                               for side in tables.unique(row["side"] for row in rows)})
 
 
 def title_of(results, name):
@@ -40,12 +42,22 @@ def search_panels(results, **selection):
     """QPS against recall, for each data set and filter."""
     rows = [row for row in tables.select(results, "points", selection) if "recall" in row]
     return [panel(title_of(results, name) + f", filter {condition}" * (condition != "none"),
+                  "recall", "qps",
                   [row for row in rows if (row["set"], row["filter"]) == (name, condition)])
             for name, condition in tables.unique((row["set"], row["filter"]) for row in rows)]
 
 
-PANELS = {"points": search_panels}
-CAPTIONS = {"points": "QPS against recall"}
+def selectivity_panels(results, **selection):
+    """CPU time against the percentage of rows that pass, for each filter and recall."""
+    rows = tables.select(results, "selectivity", selection)
+    return [panel(f"{title_of(results, rows[0]['set'])}, {condition}, recall {target}",
+                  "passing", "cpu_us",
+                  [row for row in rows if (row["filter"], row["target"]) == (condition, target)])
+            for condition, target in tables.unique((row["filter"], row["target"]) for row in rows)]
+
+
+PANELS = {"points": search_panels, "selectivity": selectivity_panels}
+CAPTIONS = {"points": "QPS against recall", "selectivity": "CPU time against selectivity"}
 
 
 def draw_panel(axes, content, sides):
@@ -53,13 +65,17 @@ def draw_panel(axes, content, sides):
 
     for side, points in content.lines.items():
         x, y = zip(*points)
-        x = [min(recall, RECALL_TICKS[-1]) for recall in x]
+        if content.x == "recall":
+            x = [min(recall, RECALL_TICKS[-1]) for recall in x]
         number = sides.index(side)
         axes.plot(x, y, label=side, color=COLORS[number % len(COLORS)],
                   marker=MARKERS[number % len(MARKERS)], markersize=5)
-    axes.set(title=content.title, xscale="logit", yscale="log",
-             ylabel="queries per second (log scale)", xlabel="Recall (logit scale, not linear)")
-    axes.xaxis.set_major_locator(ticker.FixedLocator(RECALL_TICKS))
+    xscale = "logit" if content.x == "recall" else "log"
+    ylabel = "queries per second" if content.y == "qps" else tables.COLUMNS[content.y]
+    axes.set(title=content.title, xscale=xscale, yscale="log", ylabel=f"{ylabel} (log scale)",
+             xlabel=f"{tables.COLUMNS[content.x]} ({xscale} scale, not linear)")
+    if content.x == "recall":
+        axes.xaxis.set_major_locator(ticker.FixedLocator(RECALL_TICKS))
     axes.xaxis.set_major_formatter("{x:g}")
     axes.yaxis.set_major_locator(ticker.LogLocator(subs=(1, 2, 5)))
     axes.yaxis.set_major_formatter("{x:,.0f}")
