@@ -18,7 +18,8 @@ my $primary = hnsw_node(
 	'primary',
 	'enable_seqscan = off',
 	'shared_buffers = 32MB',
-	'bgwriter_lru_maxpages = 0');
+	'bgwriter_lru_maxpages = 0',
+	'ignore_checksum_failure = on');
 
 sub sql
 {
