@@ -3,13 +3,13 @@ them: `id >= n`, and a label without an index. The table has STORAGE PLAIN and n
 from argparse import Namespace
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 
 from . import search, vectors
 from .common import Failure
 from .rounds import alternate, interpolate, ratio
-from .sides import Postgres
 
 PERCENTS = (.1, .5, 2, 5, 20, 50)  # of the rows that have each label
 
@@ -37,8 +37,8 @@ def filters(data: vectors.DataSet) -> Iterator[tuple[vectors.Filter, float]]:
         yield vectors.Filter("label = n", "label", "=", label), percent
 
 
-def find_points(side: Postgres, condition: vectors.Filter, exact: list,
-                args: Namespace) -> list[search.Point]:
+def find_points(side: Any, condition: vectors.Filter, exact: list,
+                args: Namespace) -> list:
     """Returns the points of a side. pgvector also gets its widest search: the planner may then
     change to the exact plan, which is faster if few rows pass."""
     points = search.find_curve(side, condition, exact, args)
@@ -57,14 +57,14 @@ def least_seconds(recalls: list[float], times: list[np.ndarray],
     return min(interpolate(recalls, times, target), *enough, key=np.median) if enough else None
 
 
-def cpu_seconds(point: search.Point, queries: int) -> float:
+def cpu_seconds(point: Any, queries: int) -> float:
     """Runs all queries, and returns the backend's CPU time for one."""
     before = point.worker.backend_cpu_seconds()
     point.worker.latencies(point.value, queries)
     return (point.worker.backend_cpu_seconds() - before) / queries
 
 
-def measure_filter(data: vectors.DataSet, sides: list[Postgres], condition: vectors.Filter,
+def measure_filter(data: vectors.DataSet, sides: list, condition: vectors.Filter,
                    args: Namespace) -> Iterator[dict]:
     """Yields a row for each side and each recall that it reaches."""
     exact = data.exact_answers(condition)
@@ -84,7 +84,7 @@ def measure_filter(data: vectors.DataSet, sides: list[Postgres], condition: vect
             yield row if baseline is None or baseline is seconds else row | ratio(seconds, baseline)
 
 
-def measure(data: vectors.DataSet, sides: list[Postgres], args: Namespace) -> dict[str, list[dict]]:
+def measure(data: vectors.DataSet, sides: list, args: Namespace) -> dict[str, list[dict]]:
     for side in sides:
         side.settings.setdefault("enable_seqscan", "on")
         side.settings["autovacuum"] = "off"  # it would analyze the table
