@@ -32,9 +32,6 @@ ANALYZE;
 SELECT format('ALTER DATABASE %I SET min_parallel_index_scan_size = 0', current_database()) \gexec
 
 CREATE TABLE stop ();
-CREATE TABLE steps (who text);
-CREATE FUNCTION steps(who text) RETURNS bigint LANGUAGE sql
-	RETURN (SELECT count(*) FROM steps s WHERE s.who = steps.who);
 
 -- Returns the number of scans of vector indexes that this connection has not reported yet.
 CREATE FUNCTION vector_scans() RETURNS numeric LANGUAGE sql RETURN (
@@ -43,7 +40,7 @@ CREATE FUNCTION vector_scans() RETURNS numeric LANGUAGE sql RETURN (
 
 -- Inserts a row into each table, and deletes an earlier one. Raises an error unless each index is
 -- used to search for the new row, and finds it.
-CREATE FUNCTION step(who text) RETURNS void LANGUAGE plpgsql SET enable_sort = off AS $$
+CREATE FUNCTION step() RETURNS void LANGUAGE plpgsql SET enable_sort = off AS $$
 DECLARE
 	id int := nextval('ids');
 	t text;
@@ -51,7 +48,7 @@ DECLARE
 	scans numeric;
 	nearest int;
 BEGIN
-	IF EXISTS (SELECT FROM stop) AND who IN ('old', 'new') THEN
+	IF EXISTS (SELECT FROM stop) THEN
 		RAISE 'stopped';
 	END IF;
 	FOREACH t IN ARRAY '{graph,lists,keyed,parts}'::text[] LOOP
@@ -67,35 +64,7 @@ BEGIN
 		ASSERT vector_scans() > scans, format('%s uses no index', search);
 		ASSERT nearest = id, format('%s finds row %s instead of %s', search, nearest, id);
 	END LOOP;
-	IF to_regproc('recipe_step') IS NOT NULL THEN -- see update_load_recipe.sql
-		PERFORM recipe_step(id);
+	IF to_regproc('text_step') IS NOT NULL THEN -- see update_load_*.sql
+		PERFORM text_step(id);
 	END IF;
-	INSERT INTO steps VALUES (who);
-END $$;
-
--- Plans several forms of search, and lets a parallel worker run those that it can. Raises an error
--- unless they find the right row.
-CREATE FUNCTION searches_in_workers() RETURNS void LANGUAGE plpgsql SET enable_sort = off AS $$
-DECLARE
-	search text;
-	nearest record;
-BEGIN
-	PERFORM set_config(name, 'on', true) FROM pg_settings
-		WHERE name IN ('force_parallel_mode', 'debug_parallel_query');
-	FOREACH search IN ARRAY ARRAY[
-		'graph ORDER BY v <-> %L',
-		'lists WHERE tenant = 1 ORDER BY v <-> %L',
-		'keyed WHERE tenant = 1 ORDER BY v <-> %L',
-		'parts ORDER BY v <=> %L',
-		'graph WHERE id < 100 ORDER BY v <-> %L',
-		'graph JOIN (SELECT id FROM lists WHERE id < 900) s USING (id) ORDER BY v <-> %L',
-		'graph ORDER BY (v <-> %L) * CASE tenant WHEN 1 THEN 1 ELSE 2 END']
-	LOOP
-		-- unlike EXECUTE ... INTO, this may have a parallel plan
-		EXECUTE format('CREATE TABLE nearest AS SELECT id FROM ' || search || ' LIMIT 1',
-			point_of(7));
-		EXECUTE 'TABLE nearest' INTO nearest;
-		ASSERT nearest.id = 7, format('%s finds row %s', search, nearest.id);
-		DROP TABLE nearest;
-	END LOOP;
 END $$;

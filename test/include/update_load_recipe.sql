@@ -13,7 +13,7 @@ CREATE INDEX items_idx ON items USING inverted (terms);
 ANALYZE items;
 
 -- Does for the texts what step() does for the vectors, and is called by it.
-CREATE FUNCTION recipe_step(new_id int) RETURNS void LANGUAGE plpgsql AS $$
+CREATE FUNCTION text_step(new_id int) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	scans bigint := pg_stat_get_xact_numscans('items_idx'::regclass);
 	best int;
