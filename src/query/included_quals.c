@@ -458,7 +458,8 @@ included_quals_start(IncludedQuals *quals)
 	}
 }
 
-bool
+/* Returns true if `number` is in the list of an = ANY condition. qual->numbers must be set. */
+static bool
 included_qual_has(const IncludedQual *qual, int64 number)
 {
 	Assert(qual->numbers != NULL);

@@ -154,35 +154,6 @@ included_number(IncludedKind kind, const char *from)
 	pg_unreachable();
 }
 
-/* Returns true if `number` is in the list of an = ANY condition. qual->numbers must be set. */
-extern bool included_qual_has(const IncludedQual *qual, int64 number);
-
-/*
- * Returns true if a row passes all conditions on included columns. `values` has the row's null
- * flags and included values as the index stores them (index/column/included_columns.h).
- */
-static inline bool
-included_quals_pass(const IncludedQuals *quals, const char *values)
-{
-	for (int i = 0; i < quals->n; i++)
-	{
-		const IncludedQual *qual = &quals->quals[i];
-		int64 number;
-
-		if (qual->null_passes || included_is_null(values, qual->column))
-		{
-			if (qual->null_passes && included_is_null(values, qual->column))
-				continue;
-			return false;
-		}
-		number = included_number(qual->kind, values + qual->offset);
-		if (((number >= qual->first) & (number <= qual->last) &&
-			 (qual->numbers == NULL || included_qual_has(qual, number))) == qual->negated)
-			return false;
-	}
-	return true;
-}
-
 /*
  * Tests BLOCK_ROWS rows at once, whose included values are stored column by column in `block`
  * (index/column/included_columns.h). Bit i of `rows` selects row i. Returns the bitmask of the

@@ -85,11 +85,4 @@ included_columns_are_current(const IncludedColumns *columns, const IndexState *s
 	return columns->types == state->params.included_types && !(state->flags & META_MIXED_HASHES);
 }
 
-/* Returns true if column number `column`, counted from the first included one, is null. */
-static inline bool
-included_is_null(const char *included, int column)
-{
-	return (included[column / BITS_PER_BYTE] >> (column % BITS_PER_BYTE)) & 1;
-}
-
 #endif /* HNSWC_INCLUDED_COLUMNS_H */
