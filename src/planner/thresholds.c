@@ -31,6 +31,25 @@ scalar_subquery(const PlannerInfo *root, const Node *expr)
 }
 
 /*
+ * Returns true if two planned queries that are equal to this one have the same result. The planner
+ * takes parts out of a Query that has subqueries in FROM or WITH, such as the branches of a UNION.
+ */
+static bool
+is_comparable(const Query *query)
+{
+	ListCell *cell;
+
+	foreach (cell, query->rtable)
+	{
+		RTEKind kind = lfirst_node(RangeTblEntry, cell)->rtekind;
+
+		if (kind != RTE_RELATION && kind != RTE_RESULT && kind != RTE_CTE)
+			return false;
+	}
+	return query->cteList == NIL && !contain_volatile_functions((Node *) query);
+}
+
+/*
  * If `operand`, an argument of a threshold's distance, is a copy of the subquery that gives ORDER
  * BY its query vector, makes it refer to the result of that subquery. The scan computes its query
  * vector in any case, whereas a copy would have to wait for a row that passes the other conditions.
@@ -41,7 +60,7 @@ share_query_vector(PlannerInfo *root, RelOptInfo *rel, Node *operand)
 	Query *subquery = scalar_subquery(root, operand);
 	ListCell *cell;
 
-	if (subquery == NULL || contain_volatile_functions((Node *) subquery))
+	if (subquery == NULL || !is_comparable(subquery))
 		return;
 	foreach (cell, rel->indexlist)
 	{

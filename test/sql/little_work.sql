@@ -55,6 +55,10 @@ SELECT id FROM docs WHERE flagged AND v <-> '[9,9]' < (SELECT most FROM settings
 -- Different subqueries keep their own results.
 SELECT id FROM docs WHERE words <#> (SELECT docs_query('n8')) < 0
 	ORDER BY words <#> (SELECT docs_query('n7')), id LIMIT 1;
+CREATE TABLE no_rows (v vector(2));
+SELECT v FROM docs WHERE v <-> (TABLE no_rows UNION ALL SELECT '[50,50]'::vector LIMIT 1) < 0.5
+ORDER BY v <-> (TABLE no_rows UNION ALL SELECT '[9,9]'::vector LIMIT 1) LIMIT 1;
+DROP TABLE no_rows;
 
 -- Nested searches take no exponential time. With 40 levels, that would be days.
 CREATE FUNCTION nested(search text) RETURNS int LANGUAGE plpgsql AS $$
@@ -91,6 +95,5 @@ SELECT ARRAY(SELECT v <-> '[9,9]' FROM docs WHERE id > 19800 AND tenant = 0 ORDE
 DROP TABLE docs, settings CASCADE;
 DROP VIEW thresholds;
 DROP FUNCTION nested;
-DROP FUNCTION IF EXISTS docs_query;
 DROP ROLE regress_member;
 DROP FUNCTION searched, rows_removed, buffers, plan_of;
