@@ -41,6 +41,15 @@ CREATE TABLE forms (name, query) AS VALUES
 		WHERE n > 0 ORDER BY v <=> q LIMIT 2'),
 	('volatile', $$SELECT FROM items, (SELECT note, embed(note) AS q FROM users WHERE id = #) p
 		WHERE note LIKE '[%' ORDER BY v <=> q LIMIT 2$$),
+	('DISTINCT', $$SELECT FROM items, (SELECT DISTINCT note, note::vector AS q FROM users
+		WHERE id = #) p WHERE note LIKE '[%' ORDER BY v <=> q LIMIT 2$$),
+	('window', $$SELECT n FROM items, (SELECT note, note::vector AS q,
+			count(*) OVER (PARTITION BY note) AS n FROM users WHERE id = #) p
+		WHERE note LIKE '[%' AND n = 1 ORDER BY v <=> q LIMIT 2$$),
+	('plain columns', 'SELECT FROM items, (SELECT * FROM users WHERE id = #) p
+		WHERE views > 0 ORDER BY v <=> taste LIMIT 2'),
+	('LIMIT 1', 'SELECT FROM items, (SELECT * FROM users WHERE id >= # ORDER BY id LIMIT 1) p
+		WHERE views > 0 ORDER BY v <=> taste LIMIT 2'),
 	('input', $$SELECT FROM items i JOIN items j USING (id),
 		(SELECT # AS who, embed(CASE # WHEN 2 THEN '[1,2,3]' ELSE 'none' END) AS q) p
 		WHERE who = 2 ORDER BY i.v <=> q LIMIT 2$$);
@@ -57,7 +66,7 @@ SET LOCAL parallel_tuple_cost = 0;
 SET LOCAL min_parallel_table_scan_size = 0;
 SELECT * FROM outcomes WHERE name = 'CASE in WHERE';
 ROLLBACK;
--- A security barrier view has the index, too, and does not show the note in an error.
+-- A security barrier view does not show the note in an error. It has the index if nothing can fail.
 CREATE FUNCTION in_view(query text) RETURNS text LANGUAGE plpgsql AS $$
 BEGIN
 	DROP VIEW IF EXISTS barrier;
@@ -65,6 +74,11 @@ BEGIN
 	RETURN outcome('TABLE barrier');
 END $$;
 SELECT name, in_view(replace(query, '#', '1')), in_view(replace(query, '#', '2')) FROM forms;
+-- No row of the searched table passes, so PostgreSQL does not compute the query vector.
+SELECT in_view(format('SELECT FROM items i, %s p WHERE p.id = 1 AND i.id %% 2 = 2
+	ORDER BY v <=> %s LIMIT 2', source, vector))
+FROM (VALUES ('(SELECT id, note::vector AS q FROM users WHERE id = 1)', 'q'),
+	('users', 'note::vector')) forms (source, vector);
 DROP TABLE items, users, forms CASCADE;
 DROP FUNCTION embed, outcome, in_view;
 DROP FUNCTION searched, rows_removed, buffers, plan_of;

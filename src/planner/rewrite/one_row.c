@@ -14,6 +14,9 @@
  * computes only the column that is asked for. Of any other subquery, PostgreSQL computes all
  * columns that the query uses, after the conditions that it can push down. Such a subquery, or a
  * scalar function, is materialized, so that it runs once and all its references see the same row.
+ *
+ * One difference remains: a scan computes its query vector even if it then finds no row. So within
+ * a view with security_barrier, nothing that may fail is taken from such a table.
  */
 #include "postgres.h"
 
@@ -301,12 +304,14 @@ is_pulled_up(const Query *query)
 		   !contain_volatile_functions((Node *) query->targetList);
 }
 
-/* Returns true if PostgreSQL would test conditions on a subquery before it computes its columns. */
+/*
+ * Returns true if conditions on a one-row subquery can be tested before its columns are computed.
+ * Without a LIMIT, it has only one row before DISTINCT and window functions, too.
+ */
 static bool
 takes_conditions(const Query *query)
 {
-	return query->limitCount == NULL && query->limitOffset == NULL && !query->hasWindowFuncs &&
-		   query->distinctClause == NIL;
+	return query->limitCount == NULL && query->limitOffset == NULL;
 }
 
 /*
@@ -338,7 +343,7 @@ push_conditions(const OneRow *row, const Joins *joins, Query *subquery)
 			continue;
 		condition = REPLACE_VARS(copyObjectImpl(lfirst(cell)), row->table, rte,
 								 subquery->targetList, &has_sublinks);
-		if (!expr_is_volatile(condition))
+		if (!expr_is_volatile(condition) && !contain_windowfuncs(condition))
 			*place = make_and_qual(*place, condition);
 	}
 }
@@ -367,6 +372,25 @@ one_row_prepare(const OneRow *row, const Joins *joins)
 	}
 }
 
+bool
+one_row_is_behind_barrier(const QueryLevel *level)
+{
+	ListCell *cell;
+
+	for (; level->outer != NULL; level = level->outer)
+		foreach (cell, level->outer->query->rtable)
+			if (lfirst_node(RangeTblEntry, cell)->subquery == level->query &&
+				lfirst_node(RangeTblEntry, cell)->security_barrier)
+				return true;
+	return false;
+}
+
+bool
+one_row_column_may_fail(const Query *subquery)
+{
+	return expr_may_fail((Node *) get_tlist_exprs(subquery->targetList, false), NULL);
+}
+
 OneRow *
 one_row_find(const QueryLevel *level, const Joins *joins, Index table, const Bitmapset *given)
 {
@@ -383,6 +407,8 @@ one_row_find(const QueryLevel *level, const Joins *joins, Index table, const Bit
 		return NULL;
 	if (query != NULL && !cte_is_materialized(cte))
 	{
+		if (one_row_is_behind_barrier(level) && one_row_column_may_fail(query))
+			return NULL;
 		row->is_repeated = is_pulled_up(query);
 		if (row->is_repeated ? expr_is_volatile((Node *) query) ||
 								   !subqueries_can_be_copied(level, (Node *) query)

@@ -22,6 +22,10 @@ typedef struct OneRow
  * recursive WITH queries, and for subqueries that name_subquery() cannot turn into a WITH query.
  */
 extern Query *one_row_subquery(const QueryLevel *level, const RangeTblEntry *rte);
+/* Returns true if a query is, or is part of, the query of a view with security_barrier. */
+extern bool one_row_is_behind_barrier(const QueryLevel *level);
+/* Returns true if computing a column of a subquery may raise an error. */
+extern bool one_row_column_may_fail(const Query *subquery);
 /*
  * Returns a new OneRow if range table entry `table` yields at most one row under the query's
  * conditions, else NULL. `given` has the tables already known to have at most one row; their

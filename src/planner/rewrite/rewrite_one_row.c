@@ -146,15 +146,33 @@ use_values(OneRow *row, const Joins *joins)
 			list_concat(order_conjuncts(query->jointree->quals), added));
 }
 
-/* Returns true if a lookup that is repeated for each reference has a column that may fail. */
+/*
+ * Tree walker that returns true if a part of an expression may fail, and has columns only of the
+ * tables in the Bitmapset `given`. A scan may evaluate such a part before it has found a row.
+ */
 static bool
-has_failing_column(const OneRow *row)
+has_failing_value(Node *expr, void *given)
 {
-	const Query *query =
-		one_row_subquery(row->level, rt_fetch(row->table, row->level->query->rtable));
+	Bitmapset *tables = pull_varnos(NULL, expr);
 
-	return row->is_repeated &&
-		   expr_may_fail((Node *) get_tlist_exprs(query->targetList, false), NULL);
+	if (!bms_overlap(tables, given))
+		return false;
+	return bms_is_subset(tables, given) && !IsA(expr, List)
+			   ? expr_may_fail(expr, NULL)
+			   : expression_tree_walker(expr, has_failing_value, given);
+}
+
+/* Returns true if the rewrite could raise an error with a value that a view is meant to hide. */
+static bool
+may_reveal_values(const QueryLevel *level, const Joins *joins, int searched, Bitmapset *given)
+{
+	List *moved = list_make1(order_first_key(level->query));
+	ListCell *cell;
+
+	foreach (cell, joins_conditions(joins))
+		if (bms_is_member(searched, pull_varnos(NULL, lfirst(cell))))
+			moved = lappend(moved, lfirst(cell));
+	return one_row_is_behind_barrier(level) && has_failing_value((Node *) moved, given);
 }
 
 /*
@@ -219,6 +237,7 @@ rewrite_one_row_table(const QueryLevel *level, bool knows_params, RewriteResult 
 		!bms_get_singleton_member(bms_difference(joins.inner, given), &searched) ||
 		rt_fetch(searched, query->rtable)->rtekind != RTE_RELATION ||
 		!conditions_can_be_copied(level, &joins, searched) ||
+		may_reveal_values(level, &joins, searched, given) ||
 		!rewrite_has_index(level, searched, expr))
 		return false;
 	foreach (cell, rows)
@@ -230,7 +249,9 @@ rewrite_one_row_table(const QueryLevel *level, bool knows_params, RewriteResult 
 			one_row_name_function(row, linitial(columns));
 		else
 			one_row_prepare(row, &joins);
-		result->needs_lazy_subqueries |= has_failing_column(row);
+		result->needs_lazy_subqueries |=
+			row->is_repeated &&
+			one_row_column_may_fail(one_row_subquery(level, rt_fetch(row->table, query->rtable)));
 	}
 	foreach (cell, rows)
 		use_values(lfirst(cell), &joins);
