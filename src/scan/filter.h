@@ -39,7 +39,8 @@ typedef struct RowFilter
 	TidSetOrigin origin;
 	/*
 	 * If `most` is INFINITY, collect() looks up the keys of a policy's access list, whatever the
-	 * origin is. They may be so many that this takes longer than a search.
+	 * origin is. They may be so many that this takes longer than a search. It may also decline, and
+	 * leave is_complete unset.
 	 */
 	bool has_many_keys;
 	TidSet *rows;     /* TIDs collected so far; a plan node may keep them across rescans */

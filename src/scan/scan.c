@@ -222,8 +222,7 @@ scan_start(VectorScan *so)
 		so->settings.reads_part = false;
 	}
 	if (is_index_scan)
-		so->filter =
-			so->nodes.node->qual != NULL && so->nodes.score == NULL ? rows_create_filter(so) : NULL;
+		so->filter = rows_create_filter(so);
 	MemoryContextSwitchTo(old);
 }
 

@@ -335,6 +335,9 @@ collect_tid_set(VectorScan *so)
 		if (so->join.has_tid_set)
 			return;
 		filter->collect(filter, so->desc, INFINITY);
+		/* if the filter has declined, go on as a plain index scan */
+		if (!filter->is_complete && filter->origin != TIDS_FROM_BTREE)
+			so->filter = rows_create_filter(so);
 	}
 	if (!filter->is_complete)
 		return;

@@ -246,7 +246,8 @@ rows_create_filter(VectorScan *so)
 	Relation heap = so->desc->heapRelation;
 	RowFilter *filter;
 
-	if (!so->table->tests_filter || !rows_may_read_table(so))
+	if (so->nodes.node->qual == NULL || so->nodes.score != NULL || !so->table->tests_filter ||
+		!rows_may_read_table(so))
 		return NULL;
 	filter = MemoryContextAllocZero(so->scan_cxt, sizeof(RowFilter));
 	filter->collect = collect_passing_rows;

@@ -71,6 +71,11 @@ SELECT policy, outcome(policy) FROM unnest(ARRAY[
 	'id > 0 AND space IN (SELECT space FROM acl WHERE person = me())']) policy;
 SELECT source, outcome('space IN (SELECT space FROM acl WHERE person = me())', source)
 FROM unnest(ARRAY['invoked', '(SELECT * FROM docs WHERE kind < 2) s']) source;
+-- A subquery does not run if another part of the policy guards it.
+SET test.nobody = '';
+SELECT guard, outcome(format($$owner < 4 OR %s AND space IN (
+	SELECT space FROM acl WHERE person = (SELECT current_setting('test.nobody')::int))$$, guard))
+	!~ 'WRONG|keys' FROM unnest(ARRAY['me() = 0', 'id < 0']) guard;
 -- No array follows from these.
 SELECT policy, outcome(policy) !~ 'WRONG|keys' FROM unnest(ARRAY[
 	'space NOT IN (SELECT space FROM acl WHERE person = 2)',

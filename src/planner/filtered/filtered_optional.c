@@ -152,7 +152,7 @@ filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 		condition = from_case((CaseExpr *) clause, guard);
 	else if (IsA(clause, OpExpr))
 		condition = from_coalesce((OpExpr *) clause, guard);
-	/* the subquery for a policy's keys fails only if the policy's own does */
+	/* rewrite_policy.c sees to it that a policy's keys fail only if the policy does */
 	if (condition == NULL ||
 		(keys == NULL &&
 		 has_failing_value((Node *) list_make2(*guard, condition), subquery_results(root))))

@@ -36,6 +36,7 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "planner/filtered/filtered.h"
+#include "planner/rewrite/rewrite.h"
 #include "scan/filter.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
@@ -350,6 +351,9 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 
 	if (!isinf(most) || node->whole == NULL)
 		is_complete = read_btrees(node, most);
+	else if (filter->has_many_keys &&
+			 rewrite_policy_is_unreached((Node *) filter->node->plan->qual, filter->node->state))
+		is_complete = false;
 	else
 	{
 		/*

@@ -160,6 +160,11 @@ extern void rewrite_policies(Query *parse);
  * array, appends to *are_few a cheap condition without columns that is true only if it is short.
  */
 extern Expr *rewrite_policy_keys(Expr *policy, List **are_few);
+/*
+ * Returns true if a running scan's filter has a policy whose array must not be computed yet,
+ * because no row has got as far as its subquery. `estate` is the query's EState.
+ */
+extern bool rewrite_policy_is_unreached(Node *filter, void *estate);
 
 /* rewrite_join.c */
 

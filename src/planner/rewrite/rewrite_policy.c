@@ -16,10 +16,16 @@
  * Only the first argument is evaluated as a part of the policy, which therefore means what it
  * meant. A filtered scan can take its TID set from the second. It does so at once if the third
  * shows that there are few keys, and otherwise only if a search finds too few rows.
+ *
+ * Other parts of the policies may keep the subquery from failing, as in tenant = current_tenant()
+ * AND space IN (...). The copies must then not run before the subquery itself. So the third
+ * argument is false, and the first begins with (SELECT true), by which the scan sees when a row has
+ * got that far.
  */
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
+#include "nodes/execnodes.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -153,18 +159,40 @@ key_conditions(const QueryLevel *level, SubLink *link)
 	return list_make2(any, has_few_rows(keys));
 }
 
-/* Returns a policy with array conditions for its subqueries, which may be below AND and OR. */
+/* Returns the subquery (SELECT true). */
 static Node *
-with_keys(const QueryLevel *level, Node *policy)
+select_true(void)
+{
+	Query *query = makeNode(Query);
+
+	query->commandType = CMD_SELECT;
+	query->canSetTag = true;
+	query->jointree = makeFromExpr(NIL, NULL);
+	query->targetList = list_make1(
+		makeTargetEntry((Expr *) makeBoolConst(true, false), 1, pstrdup("reached"), false));
+	return joins_sublink(EXPR_SUBLINK, query);
+}
+
+/*
+ * Returns a policy with array conditions for its subqueries, which may be below AND and OR.
+ * `is_guarded` says that other conditions may decide whether `policy` is evaluated.
+ */
+static Node *
+with_keys(const QueryLevel *level, Node *policy, bool is_guarded)
 {
 	List *keys = IsA(policy, SubLink) ? key_conditions(level, (SubLink *) policy) : NIL;
 	CoalesceExpr *both;
 	ListCell *cell;
 
 	foreach (cell, is_andclause(policy) || is_orclause(policy) ? ((BoolExpr *) policy)->args : NIL)
-		lfirst(cell) = with_keys(level, lfirst(cell));
+		lfirst(cell) = with_keys(level, lfirst(cell), is_guarded || is_andclause(policy));
 	if (keys == NIL)
 		return policy;
+	if (is_guarded)
+	{
+		policy = (Node *) make_andclause(list_make2(select_true(), policy));
+		llast(keys) = makeBoolConst(false, false);
+	}
 	both = makeNode(CoalesceExpr);
 	both->coalescetype = BOOLOID;
 	both->args = lcons(expr_boolean_test(policy, IS_TRUE), keys);
@@ -204,7 +232,7 @@ rewrite_tables(Node *node, void *outer)
 		if (checkExprHasSubLink((Node *) policies) &&
 			is_searched(&level, foreach_current_index(table) + 1))
 			foreach (cell, policies)
-				lfirst(cell) = with_keys(&level, lfirst(cell));
+				lfirst(cell) = with_keys(&level, lfirst(cell), list_length(policies) > 1);
 	}
 	return false;
 }
@@ -215,14 +243,36 @@ rewrite_policies(Query *parse)
 	(void) rewrite_tables((Node *) parse, NULL);
 }
 
+/* Returns true for a coalesce() that with_keys() has made. */
+static bool
+has_keys(const Node *expr)
+{
+	return IsA(expr, CoalesceExpr) && ((const CoalesceExpr *) expr)->location == POLICY_KEYS_MARK;
+}
+
+bool
+rewrite_policy_is_unreached(Node *filter, void *estate)
+{
+	const Expr *policy;
+
+	if (filter == NULL || !has_keys(filter))
+		return expression_tree_walker(filter, rewrite_policy_is_unreached, estate);
+	policy = linitial_node(BooleanTest, ((CoalesceExpr *) filter)->args)->arg;
+	/* a parameter has an execPlan until its subquery has run */
+	return is_andclause(policy) &&
+		   ((EState *) estate)
+				   ->es_param_exec_vals[linitial_node(Param, ((BoolExpr *) policy)->args)->paramid]
+				   .execPlan != NULL;
+}
+
 Expr *
 rewrite_policy_keys(Expr *policy, List **are_few)
 {
 	List *args = NIL;
-	bool has_keys = false;
+	bool is_changed = false;
 	ListCell *cell;
 
-	if (IsA(policy, CoalesceExpr) && ((CoalesceExpr *) policy)->location == POLICY_KEYS_MARK)
+	if (has_keys((Node *) policy))
 	{
 		args = ((CoalesceExpr *) policy)->args;
 		*are_few = lappend(*are_few, llast(args));
@@ -232,8 +282,8 @@ rewrite_policy_keys(Expr *policy, List **are_few)
 	{
 		Expr *keys = rewrite_policy_keys(lfirst(cell), are_few);
 
-		has_keys |= keys != NULL;
+		is_changed |= keys != NULL;
 		args = lappend(args, keys != NULL ? keys : lfirst(cell));
 	}
-	return has_keys ? makeBoolExpr(((BoolExpr *) policy)->boolop, args, -1) : NULL;
+	return is_changed ? makeBoolExpr(((BoolExpr *) policy)->boolop, args, -1) : NULL;
 }
