@@ -114,13 +114,13 @@ foreach my $rerank (sort keys %remedies)
 $node->safe_psql('postgres',
 	"SELECT setseed(sin(1)); $create_tables; ALTER DATABASE postgres SET hnswc.seed = 0");
 my $mean = 0;
-foreach my $table (1 .. 12)
+foreach my $table (1 .. 24)
 {
 	my ($recall) = measure(
 		'ip', 'TABLE copies LIMIT 0', qq{SELECT l2_normalize(v + noise(0.02))
 		FROM subjects, generate_series(1, 250), setseed(sin(1 + $table))
 		WHERE id / 3 = $table ORDER BY random()});
-	$mean += $recall / 12;
+	$mean += $recall / 24;
 }
 cmp_ok($mean, '>=', 0.98, "ip, clusters with several centroids: recall $mean");
 
