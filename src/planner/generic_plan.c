@@ -12,6 +12,8 @@
  *   - A condition has to imply the predicate of a partial index, which may be the vector index.
  *
  * With path LIKE $1 on 60,000 rows, of which 10 pass, the generic plan takes 23 ms instead of 0.1.
+ * A statement that fetches result pages must not change its plan either, because a search with
+ * other estimates misses other rows (pages.c).
  *
  * Such a plan is charged for reading the table. But the cost of a statement also decides about JIT
  * compilation, which takes longer than most searches. So the charge is added only at the top of the
@@ -199,10 +201,20 @@ needs_custom_plan(const IndexOptInfo *index)
 	return false;
 }
 
+/* Returns true if a query level sorts by a distance, and its OFFSET is a parameter. */
+static bool
+fetches_pages(const Query *query)
+{
+	return query->sortClause != NIL && expr_has_param(query->limitOffset, PARAM_EXTERN) &&
+		   expr_has_distance(
+			   get_sortgroupclause_expr(linitial(query->sortClause), query->targetList));
+}
+
 /*
  * Returns the charge for one execution of a query level: 0, unless it has a search that lacks an
  * index. If it lacks one for the filter, it may cost as much as the exact plan. If it lacks a
- * partial vector index, it sorts the rows that pass, which may be most of the table.
+ * partial vector index, it sorts the rows that pass, which may be most of the table. A search
+ * for result pages is charged as much as possible.
  */
 static Cost
 level_charge(PlannerInfo *root)
@@ -212,6 +224,8 @@ level_charge(PlannerInfo *root)
 
 	if (root->parse->sortClause == NIL && !root->parse->hasWindowFuncs)
 		return 0;
+	if (fetches_pages(root->parse))
+		return LAST_RESORT_COST;
 	exact = prefer_exact_cost(root);
 	if (exact == 0 && !expr_has_distance((Node *) root->parse->targetList))
 		return 0;

@@ -73,6 +73,12 @@ search_is_in(const Path *path)
 
 	if (IsA(path, SubqueryScanPath))
 		return search_is_in(((const SubqueryScanPath *) path)->subpath);
+	if (IsA(path, GroupPath))
+		return search_is_in(((const GroupPath *) path)->subpath);
+	if (IsA(path, AggPath) && ((const AggPath *) path)->aggstrategy == AGG_SORTED)
+		return search_is_in(((const AggPath *) path)->subpath);
+	if (IsA(path, ProjectSetPath))
+		return search_is_in(((const ProjectSetPath *) path)->subpath);
 	foreach (cell, search_inputs(path))
 		if (search_is_in(lfirst(cell)))
 			return true;

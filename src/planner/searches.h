@@ -34,7 +34,10 @@ extern List *search_inputs(const Path *path);
  */
 extern double search_table_rows(const Path *path);
 
-/* Returns true if a path streams the rows of a search or a score node, also from a subquery. */
+/*
+ * Returns true if a path streams the rows of a search or a score node, also by subqueries and
+ * groups.
+ */
 extern bool search_is_in(const Path *path);
 
 /*

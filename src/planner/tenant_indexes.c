@@ -3,7 +3,7 @@
  *
  * A search reads hidden rows near the query vector, and its time and buffer counts reveal them. An
  * index whose key columns are fixed by the row-level security policies reads only rows with the
- * permitted keys. That is of no use if the user can get another index, for example by changing the
+ * permitted keys. That does not help if the user can get another index, for example by changing the
  * planner's costs. So the other indexes for the same distance are taken from the planner's list
  * before any path is made.
  *

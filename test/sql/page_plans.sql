@@ -70,6 +70,18 @@ FROM unnest('{true,category < 5}'::text[]) filter, generate_series(10, 1510, 100
 		searched(plan_of(format('SELECT id FROM t WHERE %s ORDER BY v <=> %L LIMIT %s OFFSET %s',
 			filter, noise(0), size, size * page))) plan) s
 GROUP BY filter ORDER BY filter;
+SELECT query, count(DISTINCT searched(plan_of(format(query || ' LIMIT 10 OFFSET %s', noise(0), n))))
+FROM unnest(ARRAY['SELECT id, v <=> %L AS d FROM t GROUP BY id, d ORDER BY d',
+	'SELECT count(*), v <=> %L AS d FROM t GROUP BY d ORDER BY d',
+	'SELECT generate_series(id, id) FROM t ORDER BY v <=> %L']) query, unnest('{0,5000}'::int[]) n
+GROUP BY query ORDER BY query COLLATE "C";
+
+-- A prepared statement keeps its custom plans, because the generic plan has other estimates.
+PREPARE page (vector, int, int) AS
+	SELECT id FROM t WHERE category < $2 ORDER BY v <=> $1 LIMIT 10 OFFSET $3;
+SELECT count(plan_of(format('EXECUTE page (%L, 5, %s)', noise(0), first)))
+FROM generate_series(0, 50, 10) first;
+SELECT generic_plans FROM pg_prepared_statements WHERE name = 'page';
 
 -- A query that is no search is still planned for its OFFSET.
 SET random_page_cost = 100;

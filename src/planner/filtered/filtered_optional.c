@@ -152,7 +152,7 @@ filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 		condition = from_case((CaseExpr *) clause, guard);
 	else if (IsA(clause, OpExpr))
 		condition = from_coalesce((OpExpr *) clause, guard);
-	/* rewrite_policy.c sees to it that a policy's keys fail only if the policy does */
+	/* a policy's keys can fail only if the policy itself does: see rewrite_policy.c */
 	if (condition == NULL ||
 		(keys == NULL &&
 		 has_failing_value((Node *) list_make2(*guard, condition), subquery_results(root))))

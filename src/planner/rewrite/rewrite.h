@@ -29,7 +29,7 @@ typedef struct QueryLevel
 	const struct QueryLevel *outer; /* NULL for the top-level query */
 } QueryLevel;
 
-/* What the planner has to know about a rewritten statement. */
+/* Properties of a rewritten statement that restrict its plan. */
 typedef struct RewriteResult
 {
 	/* an added scalar subquery may raise an error, so it must run only if its value is needed */
