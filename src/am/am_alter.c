@@ -31,7 +31,6 @@ read_reloptions(Oid relation, Snapshot snapshot)
 {
 	Relation catalog = table_open(RelationRelationId, AccessShareLock);
 	Datum options = 0;
-	bool is_null = true;
 	ScanKeyData key;
 	SysScanDesc scan;
 	HeapTuple tuple;
@@ -41,9 +40,15 @@ read_reloptions(Oid relation, Snapshot snapshot)
 	scan = systable_beginscan(catalog, ClassOidIndexId, true, snapshot, 1, &key);
 	tuple = systable_getnext(scan);
 	if (HeapTupleIsValid(tuple))
-		options =
-			heap_getattr(tuple, Anum_pg_class_reloptions, RelationGetDescr(catalog), &is_null);
-	options = is_null ? 0 : PointerGetDatum(PG_DETOAST_DATUM_COPY(options));
+	{
+		Datum values[Natts_pg_class];
+		bool is_null[Natts_pg_class];
+
+		/* heap_getattr() needs a function that older minor releases of the server lack */
+		heap_deform_tuple(tuple, RelationGetDescr(catalog), values, is_null);
+		if (!is_null[Anum_pg_class_reloptions - 1])
+			options = PointerGetDatum(PG_DETOAST_DATUM_COPY(values[Anum_pg_class_reloptions - 1]));
+	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	return options;
