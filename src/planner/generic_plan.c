@@ -201,13 +201,29 @@ needs_custom_plan(const IndexOptInfo *index)
 	return false;
 }
 
-/* Returns true if a query level sorts by a distance, and its OFFSET is a parameter. */
+/* Returns true if a query's rows are sorted by a distance, which a subquery may compute. */
 static bool
-fetches_pages(const Query *query)
+is_sorted_by_distance(const Query *query)
 {
-	return query->sortClause != NIL && expr_has_param(query->limitOffset, PARAM_EXTERN) &&
-		   expr_has_distance(
-			   get_sortgroupclause_expr(linitial(query->sortClause), query->targetList));
+	Node *key = query->sortClause != NIL
+					? get_sortgroupclause_expr(linitial(query->sortClause), query->targetList)
+					: NULL;
+	ListCell *cell;
+
+	check_stack_depth();
+	foreach (cell, query->rtable)
+	{
+		const Query *subquery = lfirst_node(RangeTblEntry, cell)->subquery;
+		Bitmapset *columns = NULL;
+
+		if (subquery == NULL)
+			continue;
+		pull_varattnos(key, foreach_current_index(cell) + 1, &columns);
+		if (key == NULL ? is_sorted_by_distance(subquery)
+						: columns != NULL && expr_has_distance((Node *) subquery->targetList))
+			return true;
+	}
+	return expr_has_distance(key);
 }
 
 /*
@@ -222,10 +238,11 @@ level_charge(PlannerInfo *root)
 	Cost charge = 0;
 	Cost exact;
 
+	if (expr_has_param(root->parse->limitOffset, PARAM_EXTERN) &&
+		is_sorted_by_distance(root->parse))
+		return LAST_RESORT_COST;
 	if (root->parse->sortClause == NIL && !root->parse->hasWindowFuncs)
 		return 0;
-	if (fetches_pages(root->parse))
-		return LAST_RESORT_COST;
 	exact = prefer_exact_cost(root);
 	if (exact == 0 && !expr_has_distance((Node *) root->parse->targetList))
 		return 0;

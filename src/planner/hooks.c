@@ -100,7 +100,7 @@ find_other_search(Plan **plan, void *found)
 
 /* Rewrites a statement with distances so that it can use indexes, and plans it. */
 static PlannedStmt *
-rewrite_and_plan(PLANNER_PARAMETERS)
+rewrite_and_plan(bool with_policy_keys, PLANNER_PARAMETERS)
 {
 	planner_hook_type plan = previous_planner ? previous_planner : standard_planner;
 	uint64 nsearchable_before = nsearchable;
@@ -122,8 +122,7 @@ rewrite_and_plan(PLANNER_PARAMETERS)
 	is_rewritten = !equal(parse, written);
 	if (is_rewritten)
 		(void) mark_distances((Node *) parse, NULL);
-	if (hnsw_filtered_scan != FILTERED_SCAN_OFF)
-		rewrite_policies(parse);
+	with_policy_keys = with_policy_keys && rewrite_policies(parse);
 	stmt = shard_plan(PLANNER_ARGUMENTS(parse), plan);
 	if (stmt == NULL)
 		stmt = plan(PLANNER_ARGUMENTS(parse));
@@ -131,6 +130,9 @@ rewrite_and_plan(PLANNER_PARAMETERS)
 		plan_walk(stmt, find_other_search, &may_lose_rows);
 	if (may_lose_rows)
 		stmt = plan(PLANNER_ARGUMENTS(written));
+	/* a Gather would compute the keys in advance, too */
+	else if (with_policy_keys && stmt->parallelModeNeeded)
+		stmt = rewrite_and_plan(false, PLANNER_ARGUMENTS(written));
 	if (inlined != NULL)
 	{
 		stmt->invalItems = list_concat(stmt->invalItems, inlined->invalItems);
@@ -159,7 +161,8 @@ find_last_resort(Plan **plan, void *found)
 static PlannedStmt *
 plan_statement(PLANNER_PARAMETERS)
 {
-	PlannedStmt *stmt = rewrite_and_plan(PLANNER_ARGUMENTS(parse));
+	PlannedStmt *stmt =
+		rewrite_and_plan(hnsw_filtered_scan != FILTERED_SCAN_OFF, PLANNER_ARGUMENTS(parse));
 	bool has_last_resort = false;
 
 	if (stmt->jitFlags != PGJIT_NONE)

@@ -38,11 +38,11 @@ typedef struct RowFilter
 	void (*collect)(struct RowFilter *filter, IndexScanDesc scan, double most);
 	TidSetOrigin origin;
 	/*
-	 * If `most` is INFINITY, collect() looks up the keys of a policy's access list, whatever the
-	 * origin is. They may be so many that this takes longer than a search. It may also decline, and
-	 * leave is_complete unset.
+	 * Set if collect() with INFINITY looks up the keys of a policy's access list, whatever the
+	 * origin is. They may be so many that this takes longer than a search. Returns their number, or
+	 * some number above `most`; INFINITY if collect() must not look them up.
 	 */
-	bool has_many_keys;
+	double (*count_keys)(struct RowFilter *filter, double most);
 	TidSet *rows;     /* TIDs collected so far; a plan node may keep them across rescans */
 	bool is_complete; /* `rows` has all rows that pass */
 	/* the conditions that define `rows` (Recheck Cond), to test a row fetched from the table */

@@ -221,12 +221,12 @@ cost_of_planned_tests(const VectorScan *so)
 }
 
 /*
- * Returns true if it pays to collect the TIDs of all rows that pass the filter by a bitmap scan or
- * a sequential scan. Unlike a btree scan, these cannot stop halfway if there are too many. Sets
- * *collect to the cost of collecting them.
+ * Returns the gain, which may be negative, of collecting the TIDs of all rows that pass the filter
+ * by a bitmap scan or a sequential scan. Unlike a btree scan, these cannot stop halfway if there
+ * are too many. Sets *collect to the cost of collecting them.
  */
-static bool
-whole_tid_set_pays(const VectorScan *so, double *collect)
+static double
+gain_of_whole_tid_set(const VectorScan *so, double *collect)
 {
 	bool by_table = so->filter->origin == TIDS_FROM_TABLE;
 	/* before the first search no row has been tested, so assume the worst case: all rows pass */
@@ -241,17 +241,37 @@ whole_tid_set_pays(const VectorScan *so, double *collect)
 	 * by joins. The TID set would reflect only the scan's filter, and still contain them.
 	 */
 	if (by_table && 2 * so->results.nfailed <= so->results.ndropped)
-		return false;
+		return 0;
 	if (so->source == NULL)
-		return !so->filter->has_many_keys && *collect < cost.search + cost_of_planned_tests(so);
+		return so->filter->count_keys != NULL ? 0
+											  : cost.search + cost_of_planned_tests(so) - *collect;
 	/*
 	 * If a condition such as "distance < 0.5" may end the search at any time, compare with what the
 	 * search has cost so far, not with a forecast. But if several steps have not reached it, use
 	 * the last chance before a full index scan.
 	 */
 	if (scan_may_end_soon(so) && !(so->counters.rounds > 1 && full_scan_is_due(so)))
-		return *collect + prefilter < cost_so_far(so);
-	return *collect + Min(prefilter, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
+		return cost_so_far(so) - (*collect + prefilter);
+	return Max(cost.search + cost.tests, cost_so_far(so)) -
+		   (*collect + Min(prefilter, cost.search));
+}
+
+/*
+ * Returns true if it pays to look up the keys of an access list. `gain` is a forecast, which may be
+ * far too high, so the keys may cost only as much as the search until now, or as reading the table
+ * if that is due. If they cost more than the table, the scan goes on as a plain index scan.
+ */
+static bool
+keys_pay(VectorScan *so, double gain)
+{
+	double table = so->desc->heapRelation->rd_rel->relpages * COST_OF_TABLE_PAGE +
+				   so->nrows * Max(rows_collect_cost(so), COST_OF_PLAN_ROW);
+	double most = gain > table ? table : Min(gain, cost_so_far(so));
+	double keys = COST_OF_KEY * so->filter->count_keys(so->filter, most / COST_OF_KEY);
+
+	if (keys > table && so->filter->origin != TIDS_FROM_BTREE)
+		so->filter = rows_create_filter(so);
+	return keys <= most;
 }
 
 /*
@@ -322,12 +342,14 @@ static void
 collect_tid_set(VectorScan *so)
 {
 	RowFilter *filter = so->filter;
-	double cost;
+	double gain = 0;
+	double cost = 0;
 
 	if (!filter->is_complete && filter->origin == TIDS_FROM_BTREE)
 		filter->collect(filter, so->desc, btree_rows_to_read(so));
-	if (!filter->is_complete && (filter->origin != TIDS_FROM_BTREE || filter->has_many_keys) &&
-		whole_tid_set_pays(so, &cost))
+	if (!filter->is_complete && (filter->origin != TIDS_FROM_BTREE || filter->count_keys != NULL))
+		gain = gain_of_whole_tid_set(so, &cost);
+	if (gain > 0 && (filter->count_keys == NULL || keys_pay(so, gain)))
 	{
 		/* the join node may collect its TID set more cheaply than the filter */
 		if (so->nodes.join != NULL)
@@ -335,10 +357,9 @@ collect_tid_set(VectorScan *so)
 		if (so->join.has_tid_set)
 			return;
 		filter->collect(filter, so->desc, INFINITY);
-		/* if the filter has declined, go on as a plain index scan */
-		if (!filter->is_complete && filter->origin != TIDS_FROM_BTREE)
-			so->filter = rows_create_filter(so);
 	}
+	else if (so->filter != filter && so->filter != NULL)
+		collect_tid_set(so);
 	if (!filter->is_complete)
 		return;
 	so->counters.by_table = filter->origin == TIDS_FROM_TABLE;

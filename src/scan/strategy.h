@@ -40,6 +40,10 @@
 #define COST_OF_TABLE_ROW 0.2
 /* Cost of a buffer access by the executor, as in a subquery or join, with the work on the page. */
 #define COST_OF_BUFFER 4.0
+/* Cost of a row that a plan node returns or filters out, or that is sought in a hashed subquery. */
+#define COST_OF_PLAN_ROW 0.7
+/* Cost of looking up one key of an array in a btree. */
+#define COST_OF_KEY (2 * COST_OF_BUFFER)
 
 /*
  * Work spent on collecting the TIDs of the rows that pass the filter, as a fraction of the vector

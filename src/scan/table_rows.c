@@ -203,12 +203,32 @@ filter_accepts(VectorScan *so)
 	return passes;
 }
 
+/*
+ * Tree walker that deducts from a QualCost what follows a Boolean test in a coalesce(), and so is
+ * never evaluated. The keys of a policy are kept there (rewrite_policy.c).
+ */
+static bool
+deduct_unreached(Node *expr, void *total)
+{
+	const CoalesceExpr *call = (const CoalesceExpr *) expr;
+	QualCost cost;
+
+	if (expr == NULL || IsA(expr, RestrictInfo))
+		return false;
+	if (!IsA(call, CoalesceExpr) || !IsA(linitial(call->args), BooleanTest))
+		return expression_tree_walker(expr, deduct_unreached, total);
+	cost_qual_eval(&cost, list_copy_tail(call->args, 1), NULL);
+	((QualCost *) total)->per_tuple -= cost.per_tuple;
+	return false;
+}
+
 double
 filter_cost_of_row(List *conditions)
 {
 	QualCost cost;
 
 	cost_qual_eval(&cost, conditions, NULL);
+	(void) deduct_unreached((Node *) conditions, &cost);
 	return COST_OF_TABLE_ROW *
 		   Min(Max(cost.per_tuple / Max(cpu_operator_cost, DBL_MIN), 1), MAX_FILTER_OPERATORS);
 }

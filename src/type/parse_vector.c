@@ -314,7 +314,9 @@ find_cause(const Reader *reader, const char *text)
 	/* pandas writes "<NA>" */
 	if (is_one_of(*at, LETTERS "<"))
 		return PARSE_WORD;
-	if ((is_separator || (*at == ',' && is_between_digits(text, at)) ||
+	/* a colon belongs to a sparsevec, or to the bounds of an array */
+	if (*at != ':' &&
+		(is_separator || (*at == ',' && is_between_digits(text, at)) ||
 		 (reader->is_complete && !reader->has_enclosure)) &&
 		comma != NULL && is_between_digits(text, comma) && !has_decimal_point(text))
 		return PARSE_DECIMAL_COMMA;

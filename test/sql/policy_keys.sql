@@ -68,14 +68,36 @@ SELECT policy, outcome(policy) FROM unnest(ARRAY[
 	'EXISTS (SELECT FROM acl WHERE acl.space = docs.space AND person = me())',
 	'EXISTS (SELECT 1 FROM acl WHERE person = me() AND docs.label = acl.label LIMIT 1)',
 	'owner = me() OR space IN (SELECT space FROM acl WHERE person = me())',
+	'(SELECT me() = 3) OR space IN (SELECT space FROM acl WHERE person = me())',
 	'id > 0 AND space IN (SELECT space FROM acl WHERE person = me())']) policy;
 SELECT source, outcome('space IN (SELECT space FROM acl WHERE person = me())', source)
 FROM unnest(ARRAY['invoked', '(SELECT * FROM docs WHERE kind < 2) s']) source;
+-- The many keys of person 3 are not looked up, even if another filter rejects most rows.
+SELECT policy, outcome(policy, '(SELECT * FROM docs WHERE id % 100 = 1) s') !~ 'WRONG|keys$'
+FROM unnest(ARRAY['space IN (SELECT space FROM acl WHERE person = me())',
+	'EXISTS (SELECT FROM acl WHERE acl.space = docs.space AND person = me())']) policy;
 -- A subquery does not run if another part of the policy guards it.
 SET test.nobody = '';
 SELECT guard, outcome(format($$owner < 4 OR %s AND space IN (
 	SELECT space FROM acl WHERE person = (SELECT current_setting('test.nobody')::int))$$, guard))
 	!~ 'WRONG|keys' FROM unnest(ARRAY['me() = 0', 'id < 0']) guard;
+SELECT outcome($$me() > 0 OR space IN (
+	SELECT space FROM acl WHERE person = (SELECT current_setting('test.nobody')::int))$$);
+-- Neither does it in a parallel plan.
+CREATE FUNCTION is_nobody(person int) RETURNS bool LANGUAGE plpgsql STABLE PARALLEL SAFE
+	AS $$BEGIN RETURN person = current_setting('test.nobody')::int; END$$;
+ALTER TABLE acl SET (parallel_workers = 0);
+CREATE POLICY readable ON docs
+	USING (id < 4 OR id < 0 AND space IN (SELECT space FROM acl WHERE is_nobody(person)));
+BEGIN;
+SET LOCAL ROLE regress_reader;
+SET LOCAL parallel_setup_cost = 0;
+SET LOCAL parallel_tuple_cost = 0;
+SET LOCAL min_parallel_table_scan_size = 0;
+SELECT plan_of(format('SELECT id FROM docs ORDER BY v <-> %L', noise(0)))
+	@? 'strict $.** ? (@."Node Type" starts with "Gather")';
+COMMIT;
+DROP POLICY readable ON docs;
 -- No array follows from these.
 SELECT policy, outcome(policy) !~ 'WRONG|keys' FROM unnest(ARRAY[
 	'space NOT IN (SELECT space FROM acl WHERE person = 2)',
@@ -85,6 +107,6 @@ SELECT policy, outcome(policy) !~ 'WRONG|keys' FROM unnest(ARRAY[
 	'space > ANY (SELECT space FROM acl WHERE person = 1)',
 	'space IN (SELECT space FROM acl WHERE person = me() AND random() < 2)']) policy;
 DROP TABLE docs, acl CASCADE;
-DROP FUNCTION noise, outcome, my_spaces, me;
+DROP FUNCTION noise, outcome, my_spaces, me, is_nobody;
 DROP ROLE regress_reader;
 DROP FUNCTION searched, rows_removed, buffers, plan_of;

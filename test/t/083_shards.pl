@@ -143,6 +143,11 @@ is($parent->safe_psql('postgres', 'SELECT ef FROM settings'),
 my $search = q{SELECT id FROM items ORDER BY v <-> (SELECT test_vector(4, 16)) LIMIT 5};
 my $expected = $parent->safe_psql('postgres', $search =~ s/items/whole/r);
 is($parent->safe_psql('postgres', $search), $expected, 'a search with the shards\' indexes');
+my $plan = $parent->safe_psql('postgres', 'EXPLAIN VERBOSE ' .
+	$search =~ s/items/(SELECT * FROM items_1 UNION ALL SELECT * FROM items_2) s/r);
+is(scalar(() = $plan =~ /Remote SQL: .* ORDER BY .* LIMIT /g),
+	2, 'each foreign table of a UNION ALL sorts and limits')
+	or diag($plan);
 foreach my $shard (@shards)
 {
 	$shard->poll_query_until('postgres',

@@ -107,6 +107,25 @@ from_coalesce(OpExpr *clause, Expr **guard)
 }
 
 /*
+ * For a policy with an access list, returns the condition for its `keys`, and sets *guard to a test
+ * that is null if they are many. In `is_admin() OR space IN (...)`, the test is false for an admin.
+ */
+static Expr *
+from_policy(Expr *policy, Expr *keys, List *are_few, Expr **guard)
+{
+	Expr *applies;
+	Expr *others = is_orclause(keys) && !rewrite_policy_is_guarded(policy)
+					   ? from_or((BoolExpr *) keys, &applies)
+					   : NULL;
+
+	*guard = make_orclause(list_make2(make_ands_explicit(are_few), makeBoolConst(false, true)));
+	if (others == NULL)
+		return keys;
+	*guard = make_andclause(list_make2(applies, *guard));
+	return others;
+}
+
+/*
  * Returns true if a subexpression without columns, such as 1 / $1, may raise an error. `results` is
  * the Bitmapset of the Params that InitPlans compute, which count as able to fail.
  */
@@ -142,10 +161,10 @@ filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 	Expr *clause = restriction->clause;
 	List *are_few = NIL;
 	Expr *keys = rewrite_policy_keys(clause, &are_few);
-	Expr *condition = keys;
+	Expr *condition = NULL;
 
 	if (keys != NULL)
-		*guard = make_orclause(list_make2(make_ands_explicit(are_few), makeBoolConst(false, true)));
+		condition = from_policy(clause, keys, are_few, guard);
 	else if (is_orclause(clause))
 		condition = from_or((BoolExpr *) clause, guard);
 	else if (IsA(clause, CaseExpr))

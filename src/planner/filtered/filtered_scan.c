@@ -83,6 +83,7 @@ typedef struct FilteredScanState
 	/* the first usable child, but not one with many keys if there are others; or NULL */
 	Child *first;
 	Child *whole; /* the child whose bitmap is built in full on request, or NULL */
+	double nkeys; /* if `whole` has many keys: how many of them have been counted */
 	MemoryContext tid_set_cxt;
 	/*
 	 * Lets the vector index scan request the TIDs of matching rows from the bitmap plans in
@@ -351,9 +352,6 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 
 	if (!isinf(most) || node->whole == NULL)
 		is_complete = read_btrees(node, most);
-	else if (filter->has_many_keys &&
-			 rewrite_policy_is_unreached((Node *) filter->node->plan->qual, filter->node->state))
-		is_complete = false;
 	else
 	{
 		/*
@@ -366,6 +364,19 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 	}
 	MemoryContextSwitchTo(old);
 	filter->is_complete = is_complete;
+}
+
+/* The RowFilter.count_keys callback. */
+static double
+count_keys(RowFilter *filter, double most)
+{
+	FilteredScanState *node = (FilteredScanState *) filter->node;
+	MemoryContext old = MemoryContextSwitchTo(filter->node->state->es_query_cxt);
+	double keys = node->nkeys > most ? node->nkeys : rewrite_policy_count_keys(filter->node, most);
+
+	MemoryContextSwitchTo(old);
+	node->nkeys = isinf(keys) ? 0 : keys;
+	return keys;
 }
 
 /* Sets the flags of each child by evaluating its guard. Returns true if any of them has changed. */
@@ -422,7 +433,8 @@ reset_filter(FilteredScanState *node)
 	node->filter.origin = origin_of(node->first);
 	node->filter.expected = node->first->plan->plan->plan_rows;
 	node->whole = node->filter.origin == TIDS_FROM_BTREE ? many_keys : node->first;
-	node->filter.has_many_keys = node->whole != NULL && node->whole->has_many_keys;
+	node->filter.count_keys = node->whole != NULL && node->whole->has_many_keys ? count_keys : NULL;
+	node->nkeys = 0;
 	if (node->whole != NULL)
 		node->filter.collect_cost =
 			node->whole->plan->plan->total_cost / Max(cpu_tuple_cost, DBL_MIN);

@@ -45,8 +45,6 @@
  * distances.
  */
 #define SAVED_SHARE 0.4
-/* Cost of a row that a plan node returns or filters out, in visited graph nodes. */
-#define COST_OF_PLAN_ROW 0.7
 /*
  * Expected cost of collecting one TID, including its share of the joins, in visited graph nodes: if
  * read_btree() takes it directly from a btree, and if read_rows() gets it from the executor.

@@ -15,17 +15,21 @@
  *
  * Only the first argument is evaluated as a part of the policy, which therefore means what it
  * meant. A filtered scan can take its TID set from the second. It does so at once if the third
- * shows that there are few keys, and otherwise only if a search finds too few rows.
+ * shows that there are few keys, and otherwise only if a search finds too few rows, and looking up
+ * the keys costs less than going on.
  *
  * Other parts of the policies may keep the subquery from failing, as in tenant = current_tenant()
  * AND space IN (...). The copies must then not run before the subquery itself. So the third
  * argument is false, and the first begins with (SELECT true), by which the scan sees when a row has
- * got that far.
+ * got that far. The arms of an OR count as such guards only if they are the same for all rows
+ * (filtered_optional.c), because any other lets some row through sooner or later.
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "catalog/pg_type.h"
-#include "nodes/execnodes.h"
+#include "executor/executor.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -35,6 +39,7 @@
 #include "query/expression.h"
 #include "query/order.h"
 #include "rewrite/rewriteManip.h"
+#include "utils/array.h"
 #include "utils/lsyscache.h"
 
 /* The `location` of the coalesce() that this file adds. Users cannot write such a node. */
@@ -214,33 +219,49 @@ is_searched(const QueryLevel *level, Index table)
 	return false;
 }
 
-/* Tree walker for rewrite_policies(). `outer` is the QueryLevel that contains `node`. */
-static bool
-rewrite_tables(Node *node, void *outer)
+/* The context of rewrite_tables(). */
+typedef struct Walk
 {
-	QueryLevel level = {(Query *) node, outer};
+	const QueryLevel *outer; /* the query that contains the node */
+	bool *is_changed;        /* set if a policy may have changed */
+} Walk;
+
+/* Tree walker for rewrite_policies(). */
+static bool
+rewrite_tables(Node *node, void *context)
+{
+	const Walk *walk = context;
+	QueryLevel level = {(Query *) node, walk->outer};
+	Walk inner = {&level, walk->is_changed};
 	ListCell *table;
 	ListCell *cell;
 
 	if (node == NULL || !IsA(node, Query))
-		return expression_tree_walker(node, rewrite_tables, outer);
-	(void) query_tree_walker(level.query, rewrite_tables, &level, 0);
+		return expression_tree_walker(node, rewrite_tables, context);
+	(void) query_tree_walker(level.query, rewrite_tables, &inner, 0);
 	foreach (table, level.query->rtable)
 	{
 		List *policies = lfirst_node(RangeTblEntry, table)->securityQuals;
 
 		if (checkExprHasSubLink((Node *) policies) &&
 			is_searched(&level, foreach_current_index(table) + 1))
+		{
+			*walk->is_changed = true;
 			foreach (cell, policies)
 				lfirst(cell) = with_keys(&level, lfirst(cell), list_length(policies) > 1);
+		}
 	}
 	return false;
 }
 
-void
+bool
 rewrite_policies(Query *parse)
 {
-	(void) rewrite_tables((Node *) parse, NULL);
+	bool is_changed = false;
+	Walk walk = {NULL, &is_changed};
+
+	(void) rewrite_tables((Node *) parse, &walk);
+	return is_changed;
 }
 
 /* Returns true for a coalesce() that with_keys() has made. */
@@ -250,19 +271,90 @@ has_keys(const Node *expr)
 	return IsA(expr, CoalesceExpr) && ((const CoalesceExpr *) expr)->location == POLICY_KEYS_MARK;
 }
 
-bool
-rewrite_policy_is_unreached(Node *filter, void *estate)
+/* Tree walker that appends each coalesce() of with_keys() to a List. */
+static bool
+find_policies(Node *expr, void *found)
 {
-	const Expr *policy;
+	if (expr == NULL || !has_keys(expr))
+		return expression_tree_walker(expr, find_policies, found);
+	*(List **) found = lappend(*(List **) found, expr);
+	return false;
+}
 
-	if (filter == NULL || !has_keys(filter))
-		return expression_tree_walker(filter, rewrite_policy_is_unreached, estate);
-	policy = linitial_node(BooleanTest, ((CoalesceExpr *) filter)->args)->arg;
-	/* a parameter has an execPlan until its subquery has run */
-	return is_andclause(policy) &&
-		   ((EState *) estate)
-				   ->es_param_exec_vals[linitial_node(Param, ((BoolExpr *) policy)->args)->paramid]
-				   .execPlan != NULL;
+/* Returns the (SELECT true) of a coalesce() of with_keys(), or NULL if it has none. */
+static Node *
+guard_of(const CoalesceExpr *both)
+{
+	const Expr *policy = linitial_node(BooleanTest, both->args)->arg;
+
+	return is_andclause(policy) ? linitial(((const BoolExpr *) policy)->args) : NULL;
+}
+
+/* Returns the state of a subquery's result. It has an execPlan until the subquery has run. */
+static const ParamExecData *
+result_of(const EState *estate, Node *subquery)
+{
+	return &estate->es_param_exec_vals[castNode(Param, subquery)->paramid];
+}
+
+/* Returns the length of the result of ARRAY(subquery), but stops counting after `most`. */
+static double
+count_elements(const ParamExecData *array, double most)
+{
+	PlanState *plan;
+	double count = 0;
+
+	if (array->execPlan == NULL)
+	{
+		const ArrayType *value = DatumGetArrayTypeP(array->value);
+
+		return ArrayGetNItems(ARR_NDIM(value), ARR_DIMS(value));
+	}
+	plan = ((SubPlanState *) array->execPlan)->planstate;
+	for (; count <= most; count++)
+	{
+		const TupleTableSlot *row = ExecProcNode(plan);
+
+		if (TupIsNull(row))
+			break;
+	}
+	ExecReScan(plan);
+	return count;
+}
+
+double
+rewrite_policy_count_keys(const PlanState *scan, double most)
+{
+	List *policies = NIL;
+	double count = 0;
+	ListCell *cell;
+
+	(void) find_policies((Node *) scan->plan->qual, &policies);
+	foreach (cell, policies)
+	{
+		const CoalesceExpr *both = lfirst(cell);
+		Node *guard = guard_of(both);
+		Node *array = lsecond(lsecond_node(ScalarArrayOpExpr, both->args)->args);
+
+		if (guard != NULL && result_of(scan->state, guard)->execPlan != NULL)
+			return INFINITY;
+		count +=
+			count_elements(result_of(scan->state, strip_implicit_coercions(array)), most - count);
+	}
+	return count;
+}
+
+bool
+rewrite_policy_is_guarded(Expr *policy)
+{
+	List *policies = NIL;
+	ListCell *cell;
+
+	(void) find_policies((Node *) policy, &policies);
+	foreach (cell, policies)
+		if (guard_of(lfirst(cell)) != NULL)
+			return true;
+	return false;
 }
 
 Expr *

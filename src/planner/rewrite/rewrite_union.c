@@ -7,10 +7,12 @@
  * PostgreSQL merges ordered index scans of the branches of a UNION ALL only if the branches have no
  * WHERE. So each branch with a WHERE gets a copy of the outer conditions, of the ORDER BY, and of
  * LIMIT + OFFSET (here 15). The result is the same, because each of the first 15 rows overall is
- * among the first 15 of its own branch.
+ * among the first 15 of its own branch. A foreign table needs the copies even without a WHERE,
+ * because its server uses a vector index only for a query with a LIMIT.
  */
 #include "postgres.h"
 
+#include "catalog/pg_class.h"
 #include "compat.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/optimizer.h"
@@ -62,8 +64,8 @@ limit_part(Query *outer, Query *part)
 
 /*
  * Pushes the WHERE, ORDER BY and LIMIT of `outer` down into the branches of `tree`, a part of the
- * set operation `all`. A branch qualifies if it selects from one table with a WHERE, is combined
- * only by UNION ALL, and needs no casts of its columns.
+ * set operation `all`. A branch qualifies if it selects from one table with a WHERE or from a
+ * foreign table, is combined only by UNION ALL, and needs no casts of its columns.
  */
 static void
 limit_parts(Query *outer, const Query *all, const Node *tree)
@@ -75,7 +77,9 @@ limit_parts(Query *outer, const Query *all, const Node *tree)
 	{
 		Query *part = rt_fetch(((const RangeTblRef *) tree)->rtindex, all->rtable)->subquery;
 
-		if (order_is_selection(part) && part->jointree->quals != NULL &&
+		if (order_is_selection(part) &&
+			(part->jointree->quals != NULL ||
+			 rt_fetch(order_only_table(part), part->rtable)->relkind == RELKIND_FOREIGN_TABLE) &&
 			tlist_same_datatypes(part->targetList, top->colTypes, false) &&
 			tlist_same_collations(part->targetList, top->colCollations, false))
 			limit_part(outer, part);
