@@ -80,10 +80,10 @@ GROUP BY query ORDER BY query COLLATE "C";
 PREPARE page (vector, int, int) AS
 	SELECT id FROM t WHERE category < $2 ORDER BY v <=> $1 LIMIT 10 OFFSET $3;
 PREPARE page_of_groups (vector, int, int) AS SELECT document FROM (
-	SELECT DISTINCT ON (document) document, v <=> $1 AS d FROM t WHERE $2 > 0 ORDER BY document, d) s
-ORDER BY d LIMIT 10 OFFSET $3;
+	SELECT DISTINCT ON (document) document, v <=> $1 AS d FROM t ORDER BY document, d) s
+ORDER BY d LIMIT 200 * $2 OFFSET $3;
 PREPARE page_of_subquery (vector, int, int) AS
-	SELECT id FROM (SELECT id FROM t WHERE $2 > 0 ORDER BY v <=> $1) s LIMIT 10 OFFSET $3;
+	SELECT id FROM (SELECT id FROM t ORDER BY v <=> $1) s LIMIT 200 * $2 OFFSET $3;
 SELECT count(plan_of(format('EXECUTE %I (%L, 5, %s)', name, noise(0), first)))
 FROM pg_prepared_statements, generate_series(0, 50, 10) first;
 SELECT name, generic_plans FROM pg_prepared_statements ORDER BY name COLLATE "C";
