@@ -39,8 +39,8 @@ typedef struct RowFilter
 	TidSetOrigin origin;
 	/*
 	 * Set if collect() with INFINITY looks up the keys of a policy's access list, whatever the
-	 * origin is. They may be so many that this takes longer than a search. Returns their number, or
-	 * some number above `most`; INFINITY if collect() must not look them up.
+	 * origin is. That can take longer than a search. Returns their number, but may stop counting
+	 * after `most`; INFINITY if collect() must not look them up.
 	 */
 	double (*count_keys)(struct RowFilter *filter, double most);
 	TidSet *rows;     /* TIDs collected so far; a plan node may keep them across rescans */
