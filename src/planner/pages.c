@@ -27,16 +27,15 @@
  */
 #define FUZZ_FACTOR 1.01
 
-/* Returns the part of a path's cost that the OFFSET has added to the sort at its top, if any. */
-static Cost
-sort_cost_of_offset(PlannerInfo *root, const Path *path)
+Cost
+pages_cost_of_offset(PlannerInfo *root, const Path *path)
 {
 	if (root->parse->limitOffset == NULL || !order_has_limit(root->parse))
 		return 0;
 	if (IsA(path, ProjectionPath))
-		return sort_cost_of_offset(root, ((const ProjectionPath *) path)->subpath);
+		return pages_cost_of_offset(root, ((const ProjectionPath *) path)->subpath);
 	if (IsA(path, GatherMergePath))
-		return sort_cost_of_offset(root, ((const GatherMergePath *) path)->subpath);
+		return pages_cost_of_offset(root, ((const GatherMergePath *) path)->subpath);
 	if (!IsA(path, SortPath))
 		return 0;
 	return path->startup_cost - create_sort_path(root, path->parent,
@@ -61,7 +60,7 @@ pages_choose_path(PlannerInfo *root, RelOptInfo *output)
 	foreach (cell, output->pathlist)
 	{
 		Path *path = lfirst(cell);
-		Cost cost = path_cost_at_limit(root, path) - sort_cost_of_offset(root, path);
+		Cost cost = path_cost_at_limit(root, path) - pages_cost_of_offset(root, path);
 
 		if (best == NULL ||
 			(cost * FUZZ_FACTOR < least && PATH_DISABLED_NODES(path) == PATH_DISABLED_NODES(best)))

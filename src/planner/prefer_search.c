@@ -18,6 +18,7 @@
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
+#include "planner/planner.h"
 #include "planner/prefer_search.h"
 #include "planner/cost.h"
 #include "planner/filtered/filtered.h"
@@ -251,7 +252,9 @@ prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exac
 {
 	if (!is_adaptive(root, input, false))
 		return;
-	score->startup_cost = Min(score->startup_cost, PREFERRED_FACTOR * exact->startup_cost);
+	score->startup_cost =
+		Min(score->startup_cost,
+			PREFERRED_FACTOR * (exact->startup_cost - pages_cost_of_offset(root, exact)));
 	score->total_cost = score->startup_cost;
 }
 

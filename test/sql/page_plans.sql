@@ -75,6 +75,11 @@ FROM unnest(ARRAY['SELECT id, v <=> %L AS d FROM t GROUP BY id, d ORDER BY d',
 	'SELECT count(*), v <=> %L AS d FROM t GROUP BY d ORDER BY d',
 	'SELECT generate_series(id, id) FROM t ORDER BY v <=> %L']) query, unnest('{0,5000}'::int[]) n
 GROUP BY query ORDER BY query COLLATE "C";
+CREATE INDEX lists ON t USING ivfflat (v vector_l2_ops);
+SELECT DISTINCT size, searched(plan_of(format('SELECT document FROM t WHERE category < 5
+	GROUP BY document ORDER BY min(v <-> %L) LIMIT %s OFFSET %s', noise(0), size, first)))
+FROM unnest('{5,10}'::int[]) size, unnest('{0,300,1000}'::int[]) first ORDER BY 1, 2;
+DROP INDEX lists;
 
 -- A prepared statement keeps its custom plans, because the generic plan has other estimates.
 PREPARE page (vector, int, int) AS
