@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
 #include "planner/limit.h"
 #include "query/order.h"
 
@@ -50,4 +51,21 @@ limit_ignore_offset(PlannerInfo *root)
 	if (order_has_limit(query) &&
 		(root->limit_tuples > 0 || (order_is_plain(query) && !query->hasWindowFuncs)))
 		root->limit_tuples = size;
+}
+
+Cost
+limit_cost_of_offset(PlannerInfo *root, const Path *path)
+{
+	if (root->parse->limitOffset == NULL || !order_has_limit(root->parse))
+		return 0;
+	if (IsA(path, ProjectionPath))
+		return limit_cost_of_offset(root, ((const ProjectionPath *) path)->subpath);
+	if (IsA(path, GatherMergePath))
+		return limit_cost_of_offset(root, ((const GatherMergePath *) path)->subpath);
+	if (!IsA(path, SortPath))
+		return 0;
+	return path->startup_cost - create_sort_path(root, path->parent,
+												 ((const SortPath *) path)->subpath, path->pathkeys,
+												 limit_page_size(root))
+									->path.startup_cost;
 }

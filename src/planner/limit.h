@@ -19,5 +19,7 @@ extern double limit_page_size(PlannerInfo *root);
  * it only for a level that is known to have a search, before its paths are compared. See pages.c.
  */
 extern void limit_ignore_offset(PlannerInfo *root);
+/* Returns the part of a path's cost that the OFFSET has added to the sort at its top, if any. */
+extern Cost limit_cost_of_offset(PlannerInfo *root, const Path *path);
 
 #endif /* HNSWC_LIMIT_H */

@@ -13,36 +13,17 @@
 #include "postgres.h"
 
 #include "compat.h"
-#include "optimizer/pathnode.h"
 #include "planner/cost.h"
 #include "planner/limit.h"
 #include "planner/planner.h"
 #include "planner/prefer_search.h"
 #include "planner/searches.h"
-#include "query/order.h"
 
 /*
  * add_path() takes costs within this factor for equal (STD_FUZZ_FACTOR), and then keeps the path
  * with the lower total cost. A search that it has discarded for one page must not win on another.
  */
 #define FUZZ_FACTOR 1.01
-
-Cost
-pages_cost_of_offset(PlannerInfo *root, const Path *path)
-{
-	if (root->parse->limitOffset == NULL || !order_has_limit(root->parse))
-		return 0;
-	if (IsA(path, ProjectionPath))
-		return pages_cost_of_offset(root, ((const ProjectionPath *) path)->subpath);
-	if (IsA(path, GatherMergePath))
-		return pages_cost_of_offset(root, ((const GatherMergePath *) path)->subpath);
-	if (!IsA(path, SortPath))
-		return 0;
-	return path->startup_cost - create_sort_path(root, path->parent,
-												 ((const SortPath *) path)->subpath, path->pathkeys,
-												 limit_page_size(root))
-									->path.startup_cost;
-}
 
 void
 pages_choose_path(PlannerInfo *root, RelOptInfo *output)
@@ -60,7 +41,7 @@ pages_choose_path(PlannerInfo *root, RelOptInfo *output)
 	foreach (cell, output->pathlist)
 	{
 		Path *path = lfirst(cell);
-		Cost cost = path_cost_at_limit(root, path) - pages_cost_of_offset(root, path);
+		Cost cost = path_cost_at_limit(root, path) - limit_cost_of_offset(root, path);
 
 		if (best == NULL ||
 			(cost * FUZZ_FACTOR < least && PATH_DISABLED_NODES(path) == PATH_DISABLED_NODES(best)))

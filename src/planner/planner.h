@@ -24,8 +24,6 @@ extern void hooks_use_only(Oid index);
 
 /* pages.c */
 
-/* Returns the part of a path's cost that the OFFSET has added to the sort at its top, if any. */
-extern Cost pages_cost_of_offset(PlannerInfo *root, const Path *path);
 /*
  * If `output` has a search among several paths, keeps only the path that is cheapest for the first
  * page. `output` is the last upper relation that sorts the rows of a query level.

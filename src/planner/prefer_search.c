@@ -18,7 +18,7 @@
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
-#include "planner/planner.h"
+#include "planner/limit.h"
 #include "planner/prefer_search.h"
 #include "planner/cost.h"
 #include "planner/filtered/filtered.h"
@@ -254,7 +254,7 @@ prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exac
 		return;
 	score->startup_cost =
 		Min(score->startup_cost,
-			PREFERRED_FACTOR * (exact->startup_cost - pages_cost_of_offset(root, exact)));
+			PREFERRED_FACTOR * (exact->startup_cost - limit_cost_of_offset(root, exact)));
 	score->total_cost = score->startup_cost;
 }
 
