@@ -419,3 +419,31 @@ expr_plus(Node *a, Node *b)
 	set_opfuncid(sum);
 	return (Node *) sum;
 }
+
+/* The `location` of the result of expr_with_unreached(). Users cannot write such a node. */
+#define UNREACHED_MARK (-2)
+
+Node *
+expr_with_unreached(Node *condition, List *unreached)
+{
+	CoalesceExpr *all = makeNode(CoalesceExpr);
+	/* without a call, PostgreSQL 19 sees that the test is never null, and drops what follows */
+	List *args = list_make2(expr_boolean_test(condition, IS_TRUE), makeBoolConst(false, false));
+
+	all->coalescetype = BOOLOID;
+	all->args =
+		lcons(makeFuncExpr(F_BOOLGT, BOOLOID, args, InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL),
+			  unreached);
+	all->location = UNREACHED_MARK;
+	return (Node *) all;
+}
+
+Node *
+expr_reached_part(const Node *expr)
+{
+	const CoalesceExpr *all = (const CoalesceExpr *) expr;
+
+	if (expr == NULL || !IsA(all, CoalesceExpr) || all->location != UNREACHED_MARK)
+		return NULL;
+	return (Node *) linitial_node(BooleanTest, linitial_node(FuncExpr, all->args)->args)->arg;
+}

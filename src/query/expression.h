@@ -76,4 +76,12 @@ extern Node *expr_minmax(MinMaxOp op, Node *value, int64 limit);
 /* Returns the expression `a + b`, or `+ b` if a is NULL. */
 extern Node *expr_plus(Node *a, Node *b);
 
+/*
+ * Returns a coalesce() that means `condition IS TRUE`. Its further arguments are the conditions in
+ * `unreached`, which are planned with it but never evaluated.
+ */
+extern Node *expr_with_unreached(Node *condition, List *unreached);
+/* Returns the condition in a result of expr_with_unreached(), and NULL for any other expression. */
+extern Node *expr_reached_part(const Node *expr);
+
 #endif /* HNSWC_EXPRESSION_H */

@@ -203,22 +203,20 @@ filter_accepts(VectorScan *so)
 	return passes;
 }
 
-/*
- * Tree walker that deducts from a QualCost what follows a Boolean test in a coalesce(), and so is
- * never evaluated. The keys of a policy are kept there (rewrite_policy.c).
- */
+/* Tree walker that deducts from a QualCost what expr_with_unreached() has added to conditions. */
 static bool
 deduct_unreached(Node *expr, void *total)
 {
-	const CoalesceExpr *call = (const CoalesceExpr *) expr;
-	QualCost cost;
+	Node *reached = expr_reached_part(expr);
+	QualCost all;
+	QualCost part;
 
-	if (expr == NULL || IsA(expr, RestrictInfo))
-		return false;
-	if (!IsA(call, CoalesceExpr) || !IsA(linitial(call->args), BooleanTest))
-		return expression_tree_walker(expr, deduct_unreached, total);
-	cost_qual_eval(&cost, list_copy_tail(call->args, 1), NULL);
-	((QualCost *) total)->per_tuple -= cost.per_tuple;
+	if (reached == NULL)
+		return expr != NULL && !IsA(expr, RestrictInfo) &&
+			   expression_tree_walker(expr, deduct_unreached, total);
+	cost_qual_eval_node(&all, expr, NULL);
+	cost_qual_eval_node(&part, reached, NULL);
+	((QualCost *) total)->per_tuple -= all.per_tuple - part.per_tuple;
 	return false;
 }
 

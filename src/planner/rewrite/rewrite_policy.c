@@ -13,10 +13,10 @@
  *		space = ANY (ARRAY(SELECT space FROM acl WHERE ...)),
  *		NOT EXISTS (SELECT space FROM acl WHERE ... OFFSET 100))
  *
- * Only the first argument is evaluated as a part of the policy, which therefore means what it
- * meant. A filtered scan can take its TID set from the second. It does so at once if the third
- * shows that there are few keys, and otherwise only if a search finds too few rows, and looking up
- * the keys costs less than going on.
+ * Only the first argument is evaluated as a part of the policy (expr_with_unreached()), which
+ * therefore means what it meant. A filtered scan can take its TID set from the second. It does so
+ * at once if the third shows that there are few keys, and otherwise only if a search finds too few
+ * rows, and looking up the keys costs less than going on.
  *
  * Other parts of the policies may keep the subquery from failing, as in tenant = current_tenant()
  * AND space IN (...). The copies must then not run before the subquery itself. So the third
@@ -42,8 +42,6 @@
 #include "utils/array.h"
 #include "utils/lsyscache.h"
 
-/* The `location` of the coalesce() that this file adds. Users cannot write such a node. */
-#define POLICY_KEYS_MARK (-2)
 /* Maximum number of keys that count as few. Reading them takes about a tenth of a search's time. */
 #define MAX_FEW_KEYS 100
 
@@ -186,7 +184,6 @@ static Node *
 with_keys(const QueryLevel *level, Node *policy, bool is_guarded)
 {
 	List *keys = IsA(policy, SubLink) ? key_conditions(level, (SubLink *) policy) : NIL;
-	CoalesceExpr *both;
 	ListCell *cell;
 
 	foreach (cell, is_andclause(policy) || is_orclause(policy) ? ((BoolExpr *) policy)->args : NIL)
@@ -198,11 +195,7 @@ with_keys(const QueryLevel *level, Node *policy, bool is_guarded)
 		policy = (Node *) make_andclause(list_make2(select_true(), policy));
 		llast(keys) = makeBoolConst(false, false);
 	}
-	both = makeNode(CoalesceExpr);
-	both->coalescetype = BOOLOID;
-	both->args = lcons(expr_boolean_test(policy, IS_TRUE), keys);
-	both->location = POLICY_KEYS_MARK;
-	return (Node *) both;
+	return expr_with_unreached(policy, keys);
 }
 
 /* Returns true if a query, or one that has it in FROM, has a distance with an index of `table`. */
@@ -264,18 +257,11 @@ rewrite_policies(Query *parse)
 	return is_changed;
 }
 
-/* Returns true for a coalesce() that with_keys() has made. */
-static bool
-has_keys(const Node *expr)
-{
-	return IsA(expr, CoalesceExpr) && ((const CoalesceExpr *) expr)->location == POLICY_KEYS_MARK;
-}
-
 /* Tree walker that appends each coalesce() of with_keys() to a List. */
 static bool
 find_policies(Node *expr, void *found)
 {
-	if (expr == NULL || !has_keys(expr))
+	if (expr_reached_part(expr) == NULL)
 		return expression_tree_walker(expr, find_policies, found);
 	*(List **) found = lappend(*(List **) found, expr);
 	return false;
@@ -285,7 +271,7 @@ find_policies(Node *expr, void *found)
 static Node *
 guard_of(const CoalesceExpr *both)
 {
-	const Expr *policy = linitial_node(BooleanTest, both->args)->arg;
+	const Node *policy = expr_reached_part((const Node *) both);
 
 	return is_andclause(policy) ? linitial(((const BoolExpr *) policy)->args) : NULL;
 }
@@ -364,7 +350,7 @@ rewrite_policy_keys(Expr *policy, List **are_few)
 	bool is_changed = false;
 	ListCell *cell;
 
-	if (has_keys((Node *) policy))
+	if (expr_reached_part((Node *) policy) != NULL)
 	{
 		args = ((CoalesceExpr *) policy)->args;
 		*are_few = lappend(*are_few, llast(args));
