@@ -34,6 +34,7 @@
 #include "optimizer/tlist.h"
 #include "query/chain.h"
 #include "query/cutoff.h"
+#include "query/running_plan.h"
 #include "query/expression.h"
 #include "query/hidden_rows.h"
 #include "utils/datum.h"
@@ -153,7 +154,6 @@ subquery_is_safe(const SubPlanState *subquery)
 	PlanState *node = subquery->planstate;
 	const Plan *plan = node->plan;
 	List *exprs = NIL;
-	int nrows = 0;
 
 	if (IsA(plan, Limit))
 	{
@@ -172,16 +172,7 @@ subquery_is_safe(const SubPlanState *subquery)
 	if (node->plan->total_cost > MAX_CHEAP_SUBQUERY || expr_has_param((Node *) exprs, PARAM_EXEC) ||
 		expr_may_fail((Node *) exprs, NULL))
 		return false;
-	while (nrows < 2)
-	{
-		TupleTableSlot *slot = ExecProcNode(node);
-
-		if (TupIsNull(slot))
-			break;
-		nrows++;
-	}
-	ExecReScan(node);
-	return nrows < 2;
+	return running_count_rows(node, 1) <= 1;
 }
 
 /*

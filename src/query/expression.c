@@ -420,7 +420,7 @@ expr_plus(Node *a, Node *b)
 	return (Node *) sum;
 }
 
-/* The `location` of the result of expr_with_unreached(). Users cannot write such a node. */
+/* Stored in `location` to identify a result of expr_with_unreached(). The parser never sets it. */
 #define UNREACHED_MARK (-2)
 
 Node *

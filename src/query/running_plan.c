@@ -340,3 +340,19 @@ running_init(void)
 	previous_executor_finish = ExecutorFinish_hook;
 	ExecutorFinish_hook = finish_query;
 }
+
+double
+running_count_rows(PlanState *plan, double most)
+{
+	double count = 0;
+
+	for (; count <= most; count++)
+	{
+		const TupleTableSlot *row = ExecProcNode(plan);
+
+		if (TupIsNull(row))
+			break;
+	}
+	ExecReScan(plan);
+	return count;
+}

@@ -68,4 +68,7 @@ extern double running_offset(const ScanNodes *nodes);
 /* Returns the number of rows that a cursor is fetching now; ALL_ROWS for other queries. */
 extern double running_fetched_rows(void);
 
+/* Returns the number of rows of a subquery's plan, but stops after more than `most`. Rewinds it. */
+extern double running_count_rows(PlanState *plan, double most);
+
 #endif /* HNSWC_RUNNING_PLAN_H */

@@ -387,6 +387,17 @@ prefilter_is_cheaper(const VectorScan *so)
 	return so->search->ended || TOLERANCE * prefilter < spent || prefilter < search;
 }
 
+/* Returns true if it pays to test all rows of the TID set, which are on this many table pages. */
+static bool
+testing_all_pays(const VectorScan *so, double pages)
+{
+	SearchCost cost = cost_to_search(so, scan_observed_selectivity(so, false));
+	double tests =
+		pages * COST_OF_TABLE_PAGE + (double) so->results.tid_set->nrows * rows_filter_cost(so);
+
+	return prefilter_is_cheaper(so) || tests <= cost_so_far(so) + cost.search + cost.tests;
+}
+
 /*
  * A lossy TID set has all rows of some pages, and all offsets that they could have. If it pays,
  * reads these pages as the exact plan would, and replaces the set by the rows that pass.
@@ -394,13 +405,7 @@ prefilter_is_cheaper(const VectorScan *so)
 static void
 resolve_lossy_pages(VectorScan *so)
 {
-	const TidSet *tid_set = so->results.tid_set;
-	SearchCost cost = cost_to_search(so, scan_observed_selectivity(so, false));
-
-	if (so->table_pages.rel == NULL ||
-		(!prefilter_is_cheaper(so) && cost_so_far(so) + cost.search + cost.tests <
-										  (double) tid_set->nlossy * COST_OF_TABLE_PAGE +
-											  (double) tid_set->nrows * rows_filter_cost(so)))
+	if (so->table_pages.rel == NULL || !testing_all_pays(so, (double) so->results.tid_set->nlossy))
 		return;
 	so->results.tid_set_was_tested = true;
 	use_tid_set(so, rows_test_pages(so));
@@ -417,15 +422,12 @@ narrow_tid_set(VectorScan *so)
 	double rows = (double) so->results.tid_set->nrows;
 	double wanted = Max(so->order.limit, EXPECTED_LIMIT);
 	double pages = Min(rows, so->desc->heapRelation->rd_rel->relpages);
-	SearchCost cost;
 	TidSet *passing;
 
 	if (so->filter->origin == TIDS_FROM_TABLE || so->nodes.node->qual == NULL ||
 		!rows_test_whole_filter(so) || scan_may_end_soon(so) || rows < MIN_ROWS_TO_NARROW * wanted)
 		return;
-	cost = cost_to_search(so, scan_observed_selectivity(so, false));
-	if (!prefilter_is_cheaper(so) && cost_so_far(so) + cost.search + cost.tests <
-										 pages * COST_OF_TABLE_PAGE + rows * rows_filter_cost(so))
+	if (!testing_all_pays(so, pages))
 		return;
 	so->results.tid_set_was_tested = true;
 	passing = rows_narrow_tid_set(so, MAX_NARROWED_ROWS * wanted);

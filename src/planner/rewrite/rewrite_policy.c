@@ -15,8 +15,8 @@
  *
  * Only the first argument is evaluated as a part of the policy (expr_with_unreached()), which
  * therefore means what it meant. A filtered scan can take its TID set from the second. It does so
- * at once if the third shows that there are few keys, and otherwise only if a search finds too few
- * rows, and looking up the keys costs less than going on.
+ * at once if the third shows that there are at most MAX_FEW_KEYS keys, and otherwise only if a
+ * search finds too few rows, and looking up the keys costs less than going on.
  *
  * Other parts of the policies may keep the subquery from failing, as in tenant = current_tenant()
  * AND space IN (...). The copies must then not run before the subquery itself. So the third
@@ -29,7 +29,6 @@
 #include <math.h>
 
 #include "catalog/pg_type.h"
-#include "executor/executor.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -38,6 +37,7 @@
 #include "query/comparison.h"
 #include "query/expression.h"
 #include "query/order.h"
+#include "query/running_plan.h"
 #include "rewrite/rewriteManip.h"
 #include "utils/array.h"
 #include "utils/lsyscache.h"
@@ -276,7 +276,7 @@ guard_of(const CoalesceExpr *both)
 	return is_andclause(policy) ? linitial(((const BoolExpr *) policy)->args) : NULL;
 }
 
-/* Returns the state of a subquery's result. It has an execPlan until the subquery has run. */
+/* Returns the parameter for a subquery's result. It has an execPlan until the subquery has run. */
 static const ParamExecData *
 result_of(const EState *estate, Node *subquery)
 {
@@ -287,25 +287,12 @@ result_of(const EState *estate, Node *subquery)
 static double
 count_elements(const ParamExecData *array, double most)
 {
-	PlanState *plan;
-	double count = 0;
+	const ArrayType *value;
 
-	if (array->execPlan == NULL)
-	{
-		const ArrayType *value = DatumGetArrayTypeP(array->value);
-
-		return ArrayGetNItems(ARR_NDIM(value), ARR_DIMS(value));
-	}
-	plan = ((SubPlanState *) array->execPlan)->planstate;
-	for (; count <= most; count++)
-	{
-		const TupleTableSlot *row = ExecProcNode(plan);
-
-		if (TupIsNull(row))
-			break;
-	}
-	ExecReScan(plan);
-	return count;
+	if (array->execPlan != NULL)
+		return running_count_rows(((SubPlanState *) array->execPlan)->planstate, most);
+	value = DatumGetArrayTypeP(array->value);
+	return ArrayGetNItems(ARR_NDIM(value), ARR_DIMS(value));
 }
 
 double
