@@ -3,12 +3,12 @@
 \getenv srcdir PG_ABS_SRCDIR
 \set plan_of :srcdir '/include/plan_of.sql'
 \i :plan_of
+\set noise :srcdir '/include/noise.sql'
+\i :noise
 \set ECHO all
 \pset format unaligned
 \pset tuples_only
 SET client_min_messages = warning;
-CREATE FUNCTION noise(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS
-	'SELECT ARRAY(SELECT hashint4(i * 32 + j) / 2 ^ 31 FROM generate_series(1, 16) j)::vector';
 CREATE TABLE docs AS SELECT i AS id, i % 2000 AS space, (i % 2000)::varchar AS label, i AS owner,
 	i % 3 AS kind, noise(i)::vector(16) AS v FROM generate_series(1, 10000) i;
 CREATE INDEX ON docs (space);
