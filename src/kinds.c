@@ -45,7 +45,7 @@ static const IndexKind hnsw_kind = {
 
 static const IndexKind ivfflat_kind = {
 	.id = KIND_LISTS,
-	.latest_version = HNSWC_MIN_VERSION,
+	.latest_version = HNSWC_VERSION,
 	.define_options = ivf_define_options,
 	.define_settings = ivf_define_settings,
 	.options = ivfflatoptions,
@@ -72,7 +72,7 @@ static const IndexKind ivfflat_kind = {
 
 static const IndexKind inverted_kind = {
 	.id = KIND_INVERTED,
-	.latest_version = HNSWC_MIN_VERSION,
+	.latest_version = HNSWC_VERSION,
 	.stores_terms = true,
 	.is_exact = true,
 	.options = inverted_options,

@@ -26,7 +26,7 @@
  * too. A file's version is never lowered.
  */
 #define HNSWC_MIN_VERSION 7
-#define HNSWC_VERSION 9
+#define HNSWC_VERSION 10
 /* The only version with MetaPage.untrained, and the first one with MetaPage.centroids. */
 #define VERSION_UNTRAINED 8
 #define VERSION_CENTROIDS 9
