@@ -61,9 +61,9 @@ extern void check_note_row(IndexCheck *check, IndexedRow row);
 extern void check_sort_rows(IndexCheck *check);
 
 /*
- * Compares what the index stores with a row of the table. `values` is NULL if the row's vector
- * cannot be indexed; `problem` is then "null" or "zero". values->included is NULL if it cannot be
- * compared.
+ * Compares what the index stores with a row of the table. `problem` is "null" or "zero" if the
+ * row has no vector; `values` is then NULL, unless the index has IndexState.stores_vectorless.
+ * values->included is NULL if it cannot be compared.
  */
 typedef void (*RowVerifier)(IndexCheck *check, IndexedRow *row, const IndexRow *values,
 							const char *problem, void *arg);

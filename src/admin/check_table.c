@@ -2,8 +2,9 @@
  * check_table.c: looks for each row of the table in an index of any kind, as amcheck does.
  *
  * The index has each row of the table that the check's snapshot sees, and has not marked it as
- * killed. Rows that cannot be indexed are not in the index, and a flag on its meta page says that
- * the table has such rows. These are nulls and, for cosine distance, zero vectors.
+ * killed. Rows without a vector are only in an index with IndexState.stores_vectorless, and a flag
+ * on the meta page says that the table has such rows. These are nulls and, for cosine distance,
+ * zero vectors.
  */
 #include "postgres.h"
 
@@ -69,11 +70,12 @@ find_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool aliv
 	IndexedRow *row = bsearch(&wanted, check->rows, check->nrows, sizeof(IndexedRow), row_compare);
 	MemoryContext old = MemoryContextSwitchTo(heap->row_cxt);
 	uint16 left_out = row_values_read(heap->values, tid, values, isnull);
+	bool is_stored = left_out == 0 || check->state->stores_vectorless;
 
 	CHECK_FOR_INTERRUPTS();
 	heap->left_out |= left_out;
 	check->heap_rows++;
-	if (left_out == 0 && row == NULL)
+	if (is_stored && row == NULL)
 		ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
 						errmsg("index \"%s\" does not have row (%u,%u) of table \"%s\"",
 							   RelationGetRelationName(index), TID_FORMAT_ARGS(tid),
@@ -91,7 +93,7 @@ find_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool aliv
 		!included_columns_are_current(heap->values->columns, check->state))
 		heap->values->included = NULL;
 	if (row != NULL)
-		heap->verify(check, row, left_out == 0 ? heap->values : NULL,
+		heap->verify(check, row, is_stored ? heap->values : NULL,
 					 left_out == META_NO_NULL ? "null" : "zero", heap->arg);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(heap->row_cxt);

@@ -31,9 +31,9 @@ invalidate_plans(Relation heap)
 }
 
 /*
- * Records that a row of the table is not in the index, because it is null or has no direction.
+ * Records that a row of the table is left out of searches, because it is null or has no direction.
  *
- * Plans may rely on the index having all rows, if the flag on the meta page says so. No such plan
+ * Plans may rely on all rows having a vector, if the flag on the meta page says so. No such plan
  * may be used after the row is visible. So the flag is cleared first, which is logged, and then the
  * plans made before are invalidated. The row becomes visible at the end of its transaction, which
  * is later than both, also in the WAL and so on standbys.
@@ -82,17 +82,20 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	row->is_unchanged = indexUnchanged;
 	if (left_out != 0)
 		leave_out(&reader, heap, left_out);
-	else
+	if (left_out == 0 || state->stores_vectorless)
 	{
+		bool adds_entry;
+
 		/* ALTER TABLE keeps the index's file, and may later restore the column's type */
 		if (row->columns != NULL && row->columns->types != state->params.included_types &&
 			!(state->flags & META_MIXED_HASHES))
 			metapage_set_flag(&reader, META_MIXED_HASHES, true);
+		adds_entry = state->params.kind->insert(heap, index, state, row);
 		/*
 		 * A new version of a row does not count if it shares the old one's entry. indexUnchanged
 		 * alone is no proof: a trigger may have set the vector, or the row enters a partial index.
 		 */
-		if (state->params.kind->insert(heap, index, state, row) || !indexUnchanged)
+		if (left_out == 0 && (adds_entry || !indexUnchanged))
 			metapage_count_insert(index, state, heap_tid);
 	}
 	MemoryContextSwitchTo(old);

@@ -30,6 +30,8 @@
 /* The only version with MetaPage.untrained, and the first one with MetaPage.centroids. */
 #define VERSION_UNTRAINED 8
 #define VERSION_CENTROIDS 9
+/* The first version in which an index with key columns stores the rows without a vector. */
+#define VERSION_VECTORLESS 10
 #define HNSWC_META_BLOCK 0
 
 /*
@@ -49,9 +51,8 @@ typedef enum RerankSource
 } RerankSource;
 
 /* Flags of the meta page. Each changes at most once between two builds. */
-#define META_NO_NULL 0x0001 /* no row was left out because its vector is null */
-/* no row was left out because its vector is zero, which has no cosine distance */
-#define META_NO_ZERO 0x0002
+#define META_NO_NULL 0x0001 /* no row has had a null vector */
+#define META_NO_ZERO 0x0002 /* no row has had a zero vector, if the distance is the cosine */
 /* a row was inserted while an included column had a type with another hash function */
 #define META_MIXED_HASHES 0x0004
 

@@ -87,8 +87,8 @@ typedef struct IndexKind
 	void (*open)(Relation index, struct IndexState *state, const MetaPage *meta);
 	const struct BuildMethods *build;
 	/*
-	 * Adds a row. Returns false if it shares the entry of another row, so that searches get no more
-	 * work. Allocates in the current context.
+	 * Adds a row; see row_has_vector(). Returns false if it shares the entry of another row, so
+	 * that searches get no more work. Allocates in the current context.
 	 */
 	bool (*insert)(Relation heap, Relation index, struct IndexState *state,
 				   const struct IndexRow *row);

@@ -98,6 +98,7 @@ state_create(Relation index, const MetaPage *meta)
 	state->cxt = cxt;
 	state->uid = meta->uid;
 	state->params = params;
+	state->stores_vectorless = params.nkeys > 0 && meta->version >= VERSION_VECTORLESS;
 	check_params(index, &params);
 	params.kind->open(index, state, meta);
 	META_CHECK_EQUAL(vector_size, params_vector_size(&params));

@@ -26,6 +26,11 @@ typedef struct IndexState
 	uint64 uid;
 	IndexParams params;
 	/*
+	 * The index stores rows without a vector (null, or zero under cosine) under their keys, because
+	 * a scan could find them in the table only by reading the rows of all keys.
+	 */
+	bool stores_vectorless;
+	/*
 	 * For the vectors that are re-ranked, which are exact or half precision and come from the index
 	 * or the table. NULL if the nodes contain exact vectors.
 	 */

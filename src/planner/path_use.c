@@ -6,8 +6,9 @@
  *
  *   - A query level with a LIMIT takes the nearest rows and stops, so it may use the index. If
  *     fewer rows have a vector than the LIMIT asks for, the scan adds the others from the table. If
- *     it cannot read the table, the path is a last resort. The scan of an index with key columns
- *     adds none, and is a last resort if the planner expects a short result.
+ *     it cannot read the table, the path is a last resort. An index with key columns stores
+ *     these rows, so its scan needs no table. Before format 10 it does not, and is a last resort
+ *     if the planner expects a short result.
  *   - For a level that sorts all its rows and does not stop, the path is a last resort. A sort is
  *     complete and cheaper. That includes a cursor, which may be read to its end.
  *   - Some operations look at more rows than the nearest ones: window functions that see later rows
@@ -253,6 +254,18 @@ allow_adding_rows(PlannerInfo *root, const IndexPath *path)
 	return true;
 }
 
+/* Returns IndexState.stores_vectorless. The planner already holds a lock on the index. */
+static bool
+stores_vectorless(const IndexOptInfo *index)
+{
+	Relation relation = index_open(index->indexoid, NoLock);
+	/* do not read the index if enable_indexscan is off: it may be corrupted */
+	bool yes = enable_indexscan && state_get(relation)->stores_vectorless;
+
+	index_close(relation, NoLock);
+	return yes;
+}
+
 /*
  * Returns true if a scan that runs out of rows will add those without a vector, and the LIMIT is
  * small. The scan is then worth trying although the planner expects it to run out, because many
@@ -264,7 +277,8 @@ adds_unindexed_rows(PlannerInfo *root, const IndexPath *path)
 	const IndexOptInfo *index = path->indexinfo;
 
 	return path_use_takes_few(root, index->rel->tuples) && index->rel->baserestrictinfo != NIL &&
-		   handler_vector_column(index) == 0 && !path_use_may_end_early(path);
+		   (handler_vector_column(index) == 0 || stores_vectorless(index)) &&
+		   !path_use_may_end_early(path);
 }
 
 /*

@@ -118,6 +118,12 @@ typedef struct ScanMethods
 	 * CandidateSource.finds_all, it may return INFINITY to keep add_all() from being called.
 	 */
 	double (*cost_of_all)(const VectorScan *so, double rows);
+	/*
+	 * Calls rows_add_vectorless() once for each row without a vector that has one of the scan's
+	 * keys, in any order and without a page lock. Needed only with IndexState.stores_vectorless. It
+	 * is called after start(), even if so->is_empty.
+	 */
+	void (*add_vectorless)(VectorScan *so);
 
 	/*
 	 * Computes the exact distances of n candidates, at most RERANK_BATCH, and adds them to
@@ -257,7 +263,7 @@ struct VectorScan
 	RowFilter *filter;
 	/* estimated rows in the index that match the conditions on key columns, if any; at least 1 */
 	double nrows;
-	bool is_empty;           /* no row of the index matches the conditions on key columns */
+	bool is_empty;           /* no row with a vector matches the conditions on key columns */
 	CandidateSource *search; /* the search of the index's kind */
 	/* enumerates the rows that pass the filter, or all rows, instead of searching */
 	CandidateSource exact;

@@ -123,10 +123,16 @@ extern void rows_sort_table(VectorScan *so, int left_out);
 /*
  * Adds the rows that pass the filter but that the index omits to so->output, after all others.
  * `kinds` says which may exist: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero
- * vectors. Without a TID set of the rows that pass, this reads the whole table, and is done only
- * for a query with a filter or joins, on an index without key columns.
+ * vectors. They come from an index with IndexState.stores_vectorless, from the TID set of the rows
+ * that pass, or, if the index has no key columns, from reading the whole table.
  */
 extern void rows_add_unindexed(VectorScan *so, int kinds);
+/*
+ * For ScanMethods.add_vectorless: adds a row whose vector is null, or else zero, to the end of
+ * so->output, if it is visible and passes the filter. `place` is for CandidateSource.kill_row.
+ */
+extern void rows_add_vectorless(VectorScan *so, RowPlace place, const ItemPointerData *tid,
+								bool is_null);
 /*
  * Returns the rows of so->results.tid_set that are visible and pass the filter. Reads whole pages,
  * which suits a lossy TID set. The table must be a heap.

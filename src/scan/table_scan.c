@@ -68,13 +68,20 @@ table_can_be_read(const VectorScan *so)
 		   (so->table->tests_filter || expr_is_built_in((Node *) element_expression(index)));
 }
 
-bool
-rows_may_read_table(const VectorScan *so)
+/* Returns true if no setting limits the scan to fewer rows than the table has. */
+static bool
+may_return_all(const VectorScan *so)
 {
 	return so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
 		   so->settings.max_scan_tuples >=
 			   Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows) &&
-		   !so->settings.reads_part && table_can_be_read(so);
+		   !so->settings.reads_part;
+}
+
+bool
+rows_may_read_table(const VectorScan *so)
+{
+	return may_return_all(so) && table_can_be_read(so);
 }
 
 pg_noreturn static void
@@ -138,11 +145,22 @@ add_if_unindexed(VectorScan *so, const ItemPointerData *tid, int kinds)
 }
 
 void
+rows_add_vectorless(VectorScan *so, RowPlace place, const ItemPointerData *tid, bool is_null)
+{
+	CHECK_FOR_INTERRUPTS();
+	if (!(so->nodes.marks & (is_null ? LEFT_OUT_NULLS_FAIL : LEFT_OUT_ZEROS_FAIL)) &&
+		rows_test(so, place, tid))
+		output_add(&so->output, tid, is_null ? INFINITY : DBL_MAX);
+}
+
+void
 rows_add_unindexed(VectorScan *so, int kinds)
 {
 	ItemPointerData tid;
 
-	if (so->results.tid_set != NULL)
+	if (so->state->stores_vectorless && may_return_all(so))
+		so->methods->add_vectorless(so);
+	else if (so->results.tid_set != NULL)
 	{
 		for (TidCursor cursor = {0}; tidset_read(so->results.tid_set, &cursor, &tid, 1) > 0;)
 		{

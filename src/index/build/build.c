@@ -105,14 +105,12 @@ add_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool alive
 
 	MemoryContextSwitchTo(old);
 	CHECK_FOR_INTERRUPTS();
-	if (left_out == 0)
-	{
+	if (left_out == 0 || build->reader.state->stores_vectorless)
 		build->methods->add_row(&build->process, build->row);
-		if (++build->nuncounted == REPORT_ROWS)
-			count_rows(build);
-	}
+	if (left_out == 0 && ++build->nuncounted == REPORT_ROWS)
+		count_rows(build);
 	/* no plan uses the index yet, so none has to be invalidated */
-	else if (build->reader.state->flags & left_out)
+	if (build->reader.state->flags & left_out)
 		metapage_set_flag(&build->reader, left_out, false);
 	MemoryContextReset(build->row_cxt);
 }

@@ -47,7 +47,10 @@ typedef struct BuildMethods
 
 	/* Each process that takes part in the table scan calls the following three. */
 	void (*begin_rows)(BuildProcess *process);
-	/* Takes a row of the table. The current context is not freed before the end of the build. */
+	/*
+	 * Takes a row of the table; see row_has_vector(). The current context is not freed before the
+	 * end of the build.
+	 */
 	void (*add_row)(BuildProcess *process, const IndexRow *row);
 	/* Called for 0 to nsteps - 1. A step begins when all processes have ended the one before. */
 	void (*step)(BuildProcess *process, int step);

@@ -24,12 +24,13 @@ row_values_read(IndexRow *row, ItemPointer tid, Datum *values, bool *isnull)
 	row->tid = *tid;
 	row->values = values;
 	row->isnull = isnull;
-	if (isnull[row->column])
-		return META_NO_NULL;
-	row->vectors = element_open(row->type, row->dims, values[row->column], row->vector);
-	if (row->vectors.n == 0)
-		return META_NO_ZERO;
+	row->is_null = isnull[row->column];
+	row->vectors = row->is_null
+					   ? (ElementVectors){0}
+					   : element_open(row->type, row->dims, values[row->column], row->vector);
 	if (row->columns != NULL)
 		row->included = included_columns_write(row->columns, values, isnull);
-	return 0;
+	if (row_has_vector(row))
+		return 0;
+	return row->is_null ? META_NO_NULL : META_NO_ZERO;
 }

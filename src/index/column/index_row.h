@@ -23,15 +23,26 @@ typedef struct IndexRow
 	float *vector;          /* of a row that has only one; otherwise use element_get() */
 	ElementVectors vectors; /* their buffer is `vector` */
 	const char *included;   /* NULL if the index has no included columns */
+	bool is_null;           /* its vector is null */
 	bool is_unchanged;      /* a hint: it comes from an UPDATE that names no indexed column */
 } IndexRow;
+
+/*
+ * Returns false if the row's vector is null, or zero under cosine. Only an index with
+ * IndexState.stores_vectorless gets such rows.
+ */
+static inline bool
+row_has_vector(const IndexRow *row)
+{
+	return row->vectors.n > 0;
+}
 
 /* Allocates the memory for reading the rows of an index, in the current context. */
 extern IndexRow *row_values_create(Relation index, const IndexParams *params);
 
 /*
  * Reads a row from the values of the index's columns. Returns 0, or the flag of the meta page that
- * has to be cleared because the row cannot be indexed: META_NO_NULL or META_NO_ZERO. Raises the
+ * has to be cleared because the row has no vector: META_NO_NULL or META_NO_ZERO. Raises the
  * errors of element_open(). The row may refer to memory that this allocates in the current context.
  */
 extern uint16 row_values_read(IndexRow *row, ItemPointer tid, Datum *values, bool *isnull);
