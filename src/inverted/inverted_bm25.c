@@ -15,6 +15,7 @@
 #include "access/genam.h"
 #include "inverted/inverted_bm25.h"
 #include "inverted/inverted_store.h"
+#include "type/bm25_terms.h"
 #include "utils/builtins.h"
 #include "utils/syscache.h"
 
@@ -142,7 +143,9 @@ compute_weights(const Bm25Arguments *arguments)
 	}
 	for (int i = 0; i < query->n; i++)
 	{
-		double n = Min(statistics.nmatches[i], statistics.nrows);
+		Bm25Lexeme lexeme = bm25_weights_lexeme(query, i);
+		int position = query_terms_find(&statistics.query, bm25_term(lexeme.text, lexeme.length));
+		double n = Min(statistics.nmatches[position], statistics.nrows);
 
 		BM25_WEIGHTS(query)[i] *= log1p((statistics.nrows - n + 0.5) / (n + 0.5));
 	}

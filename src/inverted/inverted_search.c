@@ -15,7 +15,7 @@
 #include "distance/distance.h"
 #include "inverted/inverted_search.h"
 #include "miscadmin.h"
-#include "type/bm25.h"
+#include "type/bm25_terms.h"
 #include "utils/memutils.h"
 
 /* Number of adjacent accumulators that are skipped together if none of them is great enough. */

@@ -1,5 +1,8 @@
 /*
- * bm25.c: the terms of a tsvector, and the operator that computes its BM25 score; see bm25.h.
+ * bm25.c: the size of a tsvector, and the operator that computes its BM25 score; see bm25.h.
+ *
+ * The operator searches the row and the query in turns for each other's next lexeme. So its time
+ * depends on the shorter of the two, and it reads only a few entries of a row that does not match.
  */
 #include "postgres.h"
 
@@ -10,31 +13,6 @@
 /* The weights of the labels D, C, B and A. They have the ratios of ts_rank()'s default weights. */
 static const uint32 label_weights[] = {1, 2, 4, BM25_MAX_POSITION_WEIGHT};
 
-typedef struct TermFrequency
-{
-	int32 term;
-	uint32 frequency;
-} TermFrequency;
-
-#define ST_SORT sort_by_term
-#define ST_ELEMENT_TYPE TermFrequency
-#define ST_COMPARE(a, b) ((a)->term - (b)->term)
-#define ST_SCOPE static
-#define ST_DEFINE
-#include "lib/sort_template.h"
-
-/* For qsort(): the most frequent terms first, and among equally frequent ones the lowest. */
-static int
-compare_frequencies(const void *first, const void *second)
-{
-	const TermFrequency *a = first;
-	const TermFrequency *b = second;
-
-	if (a->frequency != b->frequency)
-		return a->frequency > b->frequency ? -1 : 1;
-	return a->term - b->term;
-}
-
 /* Raises an error unless a tsvector has at least `size` bytes. */
 static inline void
 require_bytes(const TSVectorData *words, Size size)
@@ -44,9 +22,15 @@ require_bytes(const TSVectorData *words, Size size)
 						(Size) VARSIZE(words), size);
 }
 
-/* Returns the size of one lexeme. Without positions, it counts as one with the label D. */
-static inline TextSize
-lexeme_size(const TSVectorData *words, const WordEntry *entry)
+static inline void
+require_entries(const TSVectorData *words)
+{
+	require_bytes(words, DATAHDRSIZE);
+	require_bytes(words, CALCDATASIZE((Size) (uint32) words->size, 0));
+}
+
+TextSize
+bm25_lexeme_size(const TSVectorData *words, const WordEntry *entry)
 {
 	Size strings = CALCDATASIZE((Size) words->size, 0);
 	Size end = entry->pos + entry->len;
@@ -65,99 +49,127 @@ lexeme_size(const TSVectorData *words, const WordEntry *entry)
 	return size.npositions > 0 ? size : (TextSize){.length = 1, .npositions = 1};
 }
 
-/* Sorts n terms, and adds up the frequencies of equal ones. Returns how many are distinct. */
-static int
-merge_equal_terms(TermFrequency *all, int n)
+TextSize
+bm25_row_size(const TSVectorData *words)
 {
-	int ndistinct = 0;
+	TextSize total = {0};
 
-	sort_by_term(all, n);
-	for (int i = 0; i < n; i++)
+	require_entries(words);
+	for (int i = 0; i < words->size; i++)
 	{
-		if (ndistinct > 0 && all[ndistinct - 1].term == all[i].term)
-			all[ndistinct - 1].frequency += all[i].frequency;
-		else
-			all[ndistinct++] = all[i];
+		TextSize size = bm25_lexeme_size(words, &words->entries[i]);
+
+		total.length += size.length;
+		total.npositions += size.npositions;
 	}
-	return ndistinct;
+	return total;
 }
 
 /*
- * Does the work of bm25_row_terms(). If `query` is not NULL, it may leave out the terms that the
- * query lacks, which saves sorting them. The result's `terms` is the start of its only allocation.
+ * Compares entry i of a row with a lexeme of a query, like memcmp(). An entry that begins with a
+ * prefix is equal to it.
  */
-static RowTerms
-read_terms(const TSVectorData *words, const QueryTerms *query)
+static inline int
+compare_entry(const TSVectorData *words, int i, Bm25Lexeme lexeme)
 {
-	RowTerms row = {0};
-	TermFrequency *all;
-	int32 *terms;
-	TermWeight *weights;
+	const WordEntry *entry = &words->entries[i];
+	int length = lexeme.is_prefix ? Min(entry->len, lexeme.length) : entry->len;
+	const uint8 *text = (const uint8 *) STRPTR(words) + entry->pos;
 
-	require_bytes(words, DATAHDRSIZE);
-	require_bytes(words, CALCDATASIZE((Size) (uint32) words->size, 0));
-	all = palloc(words->size * sizeof(TermFrequency));
-	for (const WordEntry *entry = words->entries; entry < words->entries + words->size; entry++)
-	{
-		TextSize size = lexeme_size(words, entry);
-		int32 term = bm25_term(STRPTR(words) + entry->pos, entry->len);
-
-		row.size.length += size.length;
-		row.size.npositions += size.npositions;
-		if (query == NULL || words->size > ROW_MAX_TERMS || query_terms_find(query, term) >= 0)
-			all[row.n++] = (TermFrequency){.term = term, .frequency = size.length};
-	}
-	row.n = merge_equal_terms(all, row.n);
-	if (row.n > ROW_MAX_TERMS)
-	{
-		qsort(all, row.n, sizeof(TermFrequency), compare_frequencies);
-		row.n = ROW_MAX_TERMS;
-		sort_by_term(all, row.n);
-	}
-	row.terms = terms = palloc(row.n * (sizeof(int32) + sizeof(TermWeight)));
-	row.weights = weights = (TermWeight *) (terms + row.n);
-	for (int i = 0; i < row.n; i++)
-	{
-		terms[i] = all[i].term;
-		weights[i].frequency = Min(all[i].frequency, PG_UINT16_MAX);
-		weights[i].length = Min(row.size.length, PG_UINT16_MAX);
-	}
-	pfree(all);
-	return row;
+	require_bytes(words, CALCDATASIZE((Size) words->size, entry->pos + entry->len));
+	/* most words differ within two bytes, for which a call of memcmp() does not pay */
+	for (int k = 0; k < Min(length, lexeme.length); k++)
+		if (text[k] != (uint8) lexeme.text[k])
+			return text[k] - (uint8) lexeme.text[k];
+	return length - lexeme.length;
 }
 
-RowTerms
-bm25_row_terms(const struct varlena *value)
+/* Returns the first entry from `low` on that is not less than a lexeme, or words->size. */
+static int
+seek_in_row(const TSVectorData *words, int low, Bm25Lexeme lexeme)
 {
-	return read_terms((const TSVectorData *) value, NULL);
+	for (int high = words->size; low < high;)
+	{
+		int middle = low + (high - low) / 2;
+
+		if (compare_entry(words, middle, lexeme) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* Returns the first lexeme from `low` on that is not less than entry i of a row, or `high`. */
+static int
+seek_in_query(const Bm25Weights *query, int low, int high, const TSVectorData *words, int i)
+{
+	while (low < high)
+	{
+		int middle = low + (high - low) / 2;
+
+		if (compare_entry(words, i, bm25_weights_lexeme(query, middle)) > 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* The score of a row, while it is added up. */
+typedef struct RowScore
+{
+	const TSVectorData *words;
+	const Bm25Weights *query;
+	int next;      /* entry at which the search for the next lexeme begins */
+	uint16 length; /* of the row. It is 0, and `factors` is not set, before the first match */
+	Bm25Factors factors;
+	double sum;
+} RowScore;
+
+/* Adds the score of a lexeme, and advances row->next to the first greater entry. */
+static void
+add_lexeme(RowScore *row, Bm25Lexeme lexeme)
+{
+	const TSVectorData *words = row->words;
+	uint64 frequency = 0;
+
+	for (row->next = seek_in_row(words, row->next, lexeme);
+		 row->next < words->size && compare_entry(words, row->next, lexeme) == 0; row->next++)
+		frequency += bm25_lexeme_size(words, &words->entries[row->next]).length;
+	if (frequency == 0)
+		return;
+	if (row->length == 0)
+	{
+		uint32 length = bm25_row_size(words).length;
+
+		row->length = Min(length, PG_UINT16_MAX);
+		row->factors = bm25_factors(row->query);
+	}
+	row->sum += bm25_term_score(
+		row->factors, lexeme.weight,
+		(TermWeight){.frequency = Min(frequency, PG_UINT16_MAX), .length = row->length});
 }
 
 double
-bm25_score(const RowTerms *row, const QueryTerms *query)
+bm25_distance(const struct varlena *words, const struct varlena *value)
 {
-	double score = 0;
+	const Bm25Weights *query = bm25_weights_open(value);
+	RowScore row = {.words = (const TSVectorData *) words, .query = query};
+	int nwords = query->n - (query->n > 0 && (query->ends[query->n - 1] & BM25_PREFIX));
 
-	for (int i = 0; i < row->n; i++)
+	require_entries(row.words);
+	for (int i = 0; i < nwords; i = seek_in_query(query, i + 1, nwords, row.words, row.next))
 	{
-		int position = query_terms_find(query, row->terms[i]);
-
-		if (position >= 0)
-			score +=
-				bm25_term_score(query->factors, query->vector.values[position], row->weights[i]);
+		add_lexeme(&row, bm25_weights_lexeme(query, i));
+		if (row.next == row.words->size)
+			break;
 	}
-	return score;
-}
-
-double
-bm25_distance(const struct varlena *row, const struct varlena *query)
-{
-	QueryTerms wanted = bm25_query_terms(query);
-	RowTerms found = read_terms((const TSVectorData *) row, &wanted);
-	double score = bm25_score(&found, &wanted);
-
-	pfree((void *) found.terms);
-	/* -score would be printed as -0 for a row without any of the words */
-	return 0 - score;
+	row.next = 0;
+	if (nwords < query->n)
+		add_lexeme(&row, bm25_weights_lexeme(query, nwords));
+	/* -sum would be printed as -0 for a row without any of the words */
+	return 0 - row.sum;
 }
 
 /* The operator tsvector <#> bm25_weights. */

@@ -14,19 +14,20 @@
  * A bm25_weights has the lexemes' weights and all constants. So the score depends on nothing but
  * the row and this value.
  *
- * The term of a lexeme is its hash. Lexemes with the same term count as one word.
+ * The last lexeme of a query may be a prefix. It is one term of the sum, and its f comes from all
+ * lexemes of the row that begin with it.
  */
 #ifndef HNSWC_BM25_H
 #define HNSWC_BM25_H
 
 #include "postgres.h"
 
+#include <float.h>
+
 #include "compat.h"
 #include "tsearch/ts_type.h"
 #include "type/terms.h"
 
-/* Number of possible terms. They are counted from 0. */
-#define BM25_TERMS PG_INT32_MAX
 /* The weight of a position with the label A. That of the label D is 1. */
 #define BM25_MAX_POSITION_WEIGHT 10
 
@@ -38,54 +39,96 @@ typedef struct Bm25Constants
 	double mean_weight; /* of their positions */
 } Bm25Constants;
 
-/* The layout in memory and on disk, which never changes. */
+/*
+ * The layout in memory and on disk. The whole words are ordered by their bytes, as in a tsvector,
+ * and the prefix follows them.
+ *
+ * Stored values may also have the unordered form, whose `ends` lack BM25_ORDERED and mean nothing.
+ * It has its lexemes in any order, and no prefix.
+ */
 typedef struct Bm25Weights
 {
 	int32 vl_len_; /* varlena header; use the VARSIZE macros */
 	int32 n;
 	Bm25Constants constants;
-	int32 terms[FLEXIBLE_ARRAY_MEMBER]; /* ascending */
+	uint32 ends[FLEXIBLE_ARRAY_MEMBER]; /* flags, and the offset after each lexeme's zero byte */
 	/* followed by n weights as floats, and by n lexemes that each end with a zero byte */
 } Bm25Weights;
 
-#define BM25_WEIGHTS(query) ((float *) ((query)->terms + (query)->n))
+#define BM25_ORDERED 0x80000000
+#define BM25_PREFIX 0x40000000
+#define BM25_END(query, i) ((query)->ends[i] & ~(BM25_ORDERED | BM25_PREFIX))
+#define BM25_WEIGHTS(query) ((float *) ((query)->ends + (query)->n))
 #define BM25_LEXEMES(query) ((char *) (BM25_WEIGHTS(query) + (query)->n))
 
 /* A lexeme of a query. */
 typedef struct Bm25Lexeme
 {
 	const char *text; /* need not end with a zero byte */
-	int length;       /* bytes */
+	int length;       /* bytes; a whole word may have none, or more than a tsvector allows */
 	float weight;
-	int32 term;
+	bool is_prefix;
 } Bm25Lexeme;
 
 /* bm25_weights.c */
 
 /*
- * Returns a new value with n lexemes, and reorders these. Their `term` need not be set. The weights
- * of lexemes with the same term are added. Raises an error for an invalid constant or weight.
+ * Returns a new value with n lexemes, and reorders these. The weights of equal lexemes are added.
+ * Raises an error for an invalid constant or weight, an empty prefix, or more than one prefix.
  */
 extern Bm25Weights *bm25_weights_make(const Bm25Constants *constants, Bm25Lexeme *lexemes, int n);
 /*
- * Returns the terms of a detoasted bm25_weights, which point into it. Raises ERRCODE_DATA_CORRUPTED
- * if the value is corrupted.
+ * Returns a detoasted value itself, or a new one if it has the unordered form. Raises
+ * ERRCODE_DATA_CORRUPTED if its size or its constants are invalid. Does not check the lexemes of an
+ * ordered value, so that its time does not depend on their number.
  */
-extern QueryTerms bm25_query_terms(const struct varlena *value);
-/* Returns the term of a lexeme of `length` bytes. */
-extern int32 bm25_term(const char *lexeme, int length);
+extern const Bm25Weights *bm25_weights_open(const struct varlena *value);
+/* Raises ERRCODE_DATA_CORRUPTED for lexeme i, counted from 0. */
+pg_noreturn extern void bm25_weights_corrupted(int i);
+/*
+ * Returns a new array with the query->n lexemes of a detoasted value, in their order. Raises
+ * ERRCODE_DATA_CORRUPTED if any part of the value is corrupted.
+ */
+extern Bm25Lexeme *bm25_weights_lexemes(const Bm25Weights *query);
+/* Returns the factors of a value that one of the functions above has checked. */
+extern Bm25Factors bm25_factors(const Bm25Weights *query);
 
-/* bm25.c */
+static inline bool
+bm25_weight_is_valid(float weight)
+{
+	return weight > 0 && weight <= FLT_MAX;
+}
 
 /*
- * Returns the terms of a detoasted tsvector, allocated in the current context. Of more than
- * ROW_MAX_TERMS terms it keeps the most frequent ones, but the size counts all. Raises
- * ERRCODE_DATA_CORRUPTED if the value is corrupted.
+ * Returns lexeme i of a result of bm25_weights_open(), which points into it. Raises
+ * ERRCODE_DATA_CORRUPTED if the lexeme is corrupted.
  */
-extern RowTerms bm25_row_terms(const struct varlena *value);
-/* Returns the score of a row: the sum of bm25_term_score() by ascending term. */
-extern double bm25_score(const RowTerms *row, const QueryTerms *query);
-/* Returns the result of the operator <#> for a tsvector and a bm25_weights, both detoasted. */
+static inline Bm25Lexeme
+bm25_weights_lexeme(const Bm25Weights *query, int i)
+{
+	const char *texts = BM25_LEXEMES(query);
+	uint32 start = i > 0 ? BM25_END(query, i - 1) : 0;
+	uint32 end = BM25_END(query, i);
+
+	if (unlikely(start >= end || end > VARSIZE(query) - (texts - (const char *) query) ||
+				 !bm25_weight_is_valid(BM25_WEIGHTS(query)[i])))
+		bm25_weights_corrupted(i);
+	return (Bm25Lexeme){.text = texts + start,
+						.length = (int) (end - start - 1),
+						.weight = BM25_WEIGHTS(query)[i],
+						.is_prefix = (query->ends[i] & BM25_PREFIX) != 0};
+}
+
+/* bm25.c. Its functions raise ERRCODE_DATA_CORRUPTED if a part that they read is corrupted. */
+
+/* Returns the size of a detoasted tsvector. Reads all its entries. */
+extern TextSize bm25_row_size(const TSVectorData *words);
+/* Returns the size of one entry. Without positions, it counts as one with the label D. */
+extern TextSize bm25_lexeme_size(const TSVectorData *words, const WordEntry *entry);
+/*
+ * Returns the result of the operator <#> for a tsvector and a bm25_weights, both detoasted. The
+ * score is the sum of bm25_term_score() in the order of the query's lexemes.
+ */
 extern double bm25_distance(const struct varlena *row, const struct varlena *query);
 
 /*

@@ -4,15 +4,16 @@
  *
  *     k1=1.2 b=0.75 mean_length=52.3 mean_weight=1 'flood':2.31 'plain':1.7
  *
+ * A prefix has an asterisk, as in 'pla'*:0.4.
+ *
  * The binary form has the constants as float8, the number of lexemes as int4, and then each lexeme
- * as a string with a final zero byte, and its weight as float4.
+ * as a string with a final zero byte, and its weight as float4. If the last lexeme is a prefix, a
+ * byte with the value 1 follows.
  */
 #include "postgres.h"
 
-#include <float.h>
 #include <math.h>
 
-#include "common/hashfn.h"
 #include "common/shortest_dec.h"
 #include "libpq/pqformat.h"
 #include "mb/pg_wchar.h"
@@ -47,14 +48,8 @@ static const struct
 #define CONSTANT(constants, i) (((double *) (constants))[i])
 
 StaticAssertDecl(sizeof(Bm25Constants) == NCONSTANTS * sizeof(double) &&
-					 offsetof(Bm25Weights, terms) == 40,
+					 offsetof(Bm25Weights, ends) == 40,
 				 "the layout of a bm25_weights is fixed");
-
-int32
-bm25_term(const char *lexeme, int length)
-{
-	return (int32) (hash_bytes((const unsigned char *) lexeme, length) % BM25_TERMS);
-}
 
 /* Returns the position of the first constant that is out of its range or NaN, or else -1. */
 static int
@@ -80,16 +75,10 @@ check_constants(const Bm25Constants *constants)
 				 errhint("%s", constant_ranges[i].hint)));
 }
 
-static inline bool
-is_valid_weight(float weight)
-{
-	return weight > 0 && weight <= FLT_MAX;
-}
-
 static void
 check_weight(const Bm25Lexeme *lexeme)
 {
-	if (!is_valid_weight(lexeme->weight))
+	if (!bm25_weight_is_valid(lexeme->weight))
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("weight of lexeme \"%.*s\" must be positive and finite, not %g",
 							   lexeme->length, lexeme->text, lexeme->weight),
@@ -105,40 +94,29 @@ check_count(int nlexemes)
 							   nlexemes)));
 }
 
-/* For qsort(): orders lexemes by their bytes, as a tsvector does. */
+/* For qsort(): orders whole words by their bytes, as a tsvector does, and before prefixes. */
 static int
-compare_texts(const void *first, const void *second)
+compare_lexemes(const void *first, const void *second)
 {
 	const Bm25Lexeme *a = first;
 	const Bm25Lexeme *b = second;
 
+	if (a->is_prefix != b->is_prefix)
+		return a->is_prefix - b->is_prefix;
 	return tsCompareString((char *) a->text, a->length, (char *) b->text, b->length, false);
 }
 
-/* For qsort(): orders lexemes by their terms, and then by their bytes. */
+/* Sorts lexemes, and adds up the weights of equal ones. Returns how many are distinct. */
 static int
-compare_terms(const void *a, const void *b)
-{
-	int order = ((const Bm25Lexeme *) a)->term - ((const Bm25Lexeme *) b)->term;
-
-	return order != 0 ? order : compare_texts(a, b);
-}
-
-/* Sets the terms, and keeps the first lexeme of each. Returns the number of these. */
-static int
-merge_equal_terms(Bm25Lexeme *lexemes, int n)
+merge_equal_lexemes(Bm25Lexeme *lexemes, int n)
 {
 	int ndistinct = 0;
 
+	qsort(lexemes, n, sizeof(Bm25Lexeme), compare_lexemes);
 	for (int i = 0; i < n; i++)
 	{
 		check_weight(&lexemes[i]);
-		lexemes[i].term = bm25_term(lexemes[i].text, lexemes[i].length);
-	}
-	qsort(lexemes, n, sizeof(Bm25Lexeme), compare_terms);
-	for (int i = 0; i < n; i++)
-	{
-		if (ndistinct > 0 && lexemes[ndistinct - 1].term == lexemes[i].term)
+		if (ndistinct > 0 && compare_lexemes(&lexemes[ndistinct - 1], &lexemes[i]) == 0)
 			lexemes[ndistinct - 1].weight += lexemes[i].weight;
 		else
 			lexemes[ndistinct++] = lexemes[i];
@@ -147,89 +125,120 @@ merge_equal_terms(Bm25Lexeme *lexemes, int n)
 	return ndistinct;
 }
 
+/* Returns false if lexeme i of n ordered ones is a prefix that is empty or not the last. */
+static bool
+is_allowed(const Bm25Lexeme *lexeme, int i, int n)
+{
+	return !lexeme->is_prefix || (lexeme->length > 0 && i == n - 1);
+}
+
 Bm25Weights *
 bm25_weights_make(const Bm25Constants *constants, Bm25Lexeme *lexemes, int n)
 {
-	Size size = offsetof(Bm25Weights, terms);
+	Size size = offsetof(Bm25Weights, ends);
 	Bm25Weights *query;
-	char *text;
+	uint32 end = 0;
 
 	check_constants(constants);
-	n = merge_equal_terms(lexemes, n);
+	n = merge_equal_lexemes(lexemes, n);
 	for (int i = 0; i < n; i++)
-		size += sizeof(int32) + sizeof(float) + lexemes[i].length + 1;
+	{
+		if (!is_allowed(&lexemes[i], i, n))
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("bm25_weights can have only one prefix, which must not be empty"),
+					 errhint("Use a result of bm25_prefix_query().")));
+		size += sizeof(uint32) + sizeof(float) + lexemes[i].length + 1;
+	}
 	query = palloc0(size);
 	SET_VARSIZE(query, size);
 	query->n = n;
 	query->constants = *constants;
-	text = BM25_LEXEMES(query);
-	for (int i = 0; i < n; text += lexemes[i++].length + 1)
+	for (int i = 0; i < n; i++)
 	{
-		query->terms[i] = lexemes[i].term;
+		memcpy(BM25_LEXEMES(query) + end, lexemes[i].text, lexemes[i].length);
+		end += lexemes[i].length + 1;
+		query->ends[i] = end | BM25_ORDERED | (lexemes[i].is_prefix ? BM25_PREFIX : 0);
 		BM25_WEIGHTS(query)[i] = lexemes[i].weight;
-		memcpy(text, lexemes[i].text, lexemes[i].length);
 	}
 	return query;
 }
 
-/* Raises an error if a detoasted value is corrupted. Does not look at the lexemes. */
-static void
-check_value(const Bm25Weights *query)
+void
+bm25_weights_corrupted(int i)
 {
-	Size size = VARSIZE(query);
-
-	if (size < offsetof(Bm25Weights, terms) ||
-		(uint32) query->n > (size - offsetof(Bm25Weights, terms)) / (sizeof(int32) + sizeof(float)))
-		value_corrupted("bm25_weights", "It has %zu bytes, which are too few for its lexemes.",
-						size);
-	if (find_invalid_constant(&query->constants) >= 0)
-		value_corrupted("bm25_weights", "Its constant %s is out of range.",
-						constant_ranges[find_invalid_constant(&query->constants)].name);
-	for (int i = 0; i < query->n; i++)
-		if (query->terms[i] <= (i > 0 ? query->terms[i - 1] : -1) ||
-			query->terms[i] >= BM25_TERMS || !is_valid_weight(BM25_WEIGHTS(query)[i]))
-			value_corrupted("bm25_weights", "Lexeme %d has an invalid hash or weight.", i + 1);
+	value_corrupted("bm25_weights", "Lexeme %d has an invalid place or weight.", i + 1);
 }
 
-QueryTerms
-bm25_query_terms(const struct varlena *value)
-{
-	const Bm25Weights *query = (const Bm25Weights *) value;
-	const Bm25Constants *constants = &query->constants;
-	double saturation;
-
-	check_value(query);
-	/* the formula is divided by k1 + 1, so that no k1 can make it overflow */
-	saturation = constants->k1 / (constants->k1 + 1) * constants->mean_weight;
-	return (QueryTerms){
-		.vector = {query->n, query->terms, BM25_WEIGHTS(query)},
-		.factors = {.per_frequency = (float) (1 / (constants->k1 + 1)),
-					.per_length = (float) (saturation * constants->b / constants->mean_length),
-					.constant = (float) (saturation * (1 - constants->b))},
-	};
-}
-
-/* Returns the lexemes of a detoasted value in alphabetical order. They point into the value. */
-static Bm25Lexeme *
-sorted_lexemes(const Bm25Weights *query)
+/* Returns a new value with the contents of one in the unordered form. */
+static const Bm25Weights *
+convert_unordered(const Bm25Weights *query)
 {
 	const char *end = (const char *) query + VARSIZE(query);
-	const char *text;
-	Bm25Lexeme *lexemes;
+	const char *text = BM25_LEXEMES(query);
+	Bm25Lexeme *lexemes = palloc(query->n * sizeof(Bm25Lexeme));
+	const Bm25Weights *ordered;
 
-	check_value(query);
-	lexemes = palloc(query->n * sizeof(Bm25Lexeme));
-	text = BM25_LEXEMES(query);
 	for (int i = 0; i < query->n; text += lexemes[i++].length + 1)
 	{
 		lexemes[i] = (Bm25Lexeme){.text = text,
 								  .length = (int) strnlen(text, end - text),
 								  .weight = BM25_WEIGHTS(query)[i]};
-		if (text + lexemes[i].length == end)
-			value_corrupted("bm25_weights", "Lexeme %d does not end.", i + 1);
+		if (text + lexemes[i].length == end || !bm25_weight_is_valid(lexemes[i].weight))
+			bm25_weights_corrupted(i);
 	}
-	qsort(lexemes, query->n, sizeof(Bm25Lexeme), compare_texts);
+	ordered = bm25_weights_make(&query->constants, lexemes, query->n);
+	if (ordered->n != query->n)
+		value_corrupted("bm25_weights", "It has a lexeme twice.");
+	pfree(lexemes);
+	return ordered;
+}
+
+const Bm25Weights *
+bm25_weights_open(const struct varlena *value)
+{
+	const Bm25Weights *query = (const Bm25Weights *) value;
+	Size size = VARSIZE(query);
+
+	if (size < offsetof(Bm25Weights, ends) ||
+		(uint32) query->n > (size - offsetof(Bm25Weights, ends)) / (sizeof(uint32) + sizeof(float)))
+		value_corrupted("bm25_weights", "It has %zu bytes, which are too few for its lexemes.",
+						size);
+	if (find_invalid_constant(&query->constants) >= 0)
+		value_corrupted("bm25_weights", "Its constant %s is out of range.",
+						constant_ranges[find_invalid_constant(&query->constants)].name);
+	return query->n == 0 || (query->ends[0] & BM25_ORDERED) ? query : convert_unordered(query);
+}
+
+Bm25Lexeme *
+bm25_weights_lexemes(const Bm25Weights *query)
+{
+	Bm25Lexeme *lexemes;
+
+	query = bm25_weights_open((const struct varlena *) query);
+	lexemes = palloc(query->n * sizeof(Bm25Lexeme));
+	for (int i = 0; i < query->n; i++)
+	{
+		Bm25Lexeme lexeme = lexemes[i] = bm25_weights_lexeme(query, i);
+
+		if (strnlen(lexeme.text, lexeme.length + 1) != lexeme.length ||
+			!is_allowed(&lexeme, i, query->n) ||
+			(i > 0 && compare_lexemes(&lexemes[i - 1], &lexeme) >= 0))
+			bm25_weights_corrupted(i);
+	}
 	return lexemes;
+}
+
+Bm25Factors
+bm25_factors(const Bm25Weights *query)
+{
+	const Bm25Constants *constants = &query->constants;
+	/* the formula is divided by k1 + 1, so that no k1 can make it overflow */
+	double saturation = constants->k1 / (constants->k1 + 1) * constants->mean_weight;
+
+	return (Bm25Factors){.per_frequency = (float) (1 / (constants->k1 + 1)),
+						 .per_length = (float) (saturation * constants->b / constants->mean_length),
+						 .constant = (float) (saturation * (1 - constants->b))};
 }
 
 /* The state of bm25_weights_in(). */
@@ -273,7 +282,10 @@ parse_number(Parser *parser, bool is_float)
 	return number;
 }
 
-/* Parses 'lexeme':weight, in which a quote is doubled. Writes the lexeme's bytes to `buffer`. */
+/*
+ * Parses 'lexeme':weight or 'prefix'*:weight, in which a quote is doubled. Writes the lexeme's
+ * bytes to `buffer`.
+ */
 static Bm25Lexeme
 parse_lexeme(Parser *parser, char *buffer)
 {
@@ -286,7 +298,8 @@ parse_lexeme(Parser *parser, char *buffer)
 		parser->next += *parser->next == '\'' ? 2 : 1;
 	}
 	parse_token(parser, "'");
-	parse_token(parser, ":");
+	lexeme.is_prefix = *skip_space(parser->next) == '*';
+	parse_token(parser, lexeme.is_prefix ? "*:" : ":");
 	lexeme.weight = (float) parse_number(parser, true);
 	return lexeme;
 }
@@ -326,7 +339,7 @@ Datum
 bm25_weights_out(PG_FUNCTION_ARGS)
 {
 	const Bm25Weights *query = (const Bm25Weights *) PG_DETOAST_DATUM(PG_GETARG_DATUM(0));
-	const Bm25Lexeme *lexemes = sorted_lexemes(query);
+	const Bm25Lexeme *lexemes = bm25_weights_lexemes(query);
 	char number[DOUBLE_SHORTEST_DECIMAL_LEN];
 	StringInfoData text;
 
@@ -342,7 +355,7 @@ bm25_weights_out(PG_FUNCTION_ARGS)
 		for (const char *c = lexemes[i].text; *c != '\0'; c++)
 			appendBinaryStringInfo(&text, *c == '\'' ? "''" : c, *c == '\'' ? 2 : 1);
 		float_to_shortest_decimal_buf(lexemes[i].weight, number);
-		appendStringInfo(&text, "':%s", number);
+		appendStringInfo(&text, "'%s:%s", lexemes[i].is_prefix ? "*" : "", number);
 	}
 	PG_RETURN_CSTRING(text.data);
 }
@@ -360,7 +373,7 @@ bm25_weights_recv(PG_FUNCTION_ARGS)
 		CONSTANT(&constants, i) = pq_getmsgfloat8(message);
 	n = (int) pq_getmsgint(message, sizeof(int32));
 	check_count(n);
-	lexemes = palloc(n * sizeof(Bm25Lexeme));
+	lexemes = palloc0(n * sizeof(Bm25Lexeme));
 	for (int i = 0; i < n; i++)
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -368,6 +381,9 @@ bm25_weights_recv(PG_FUNCTION_ARGS)
 		lexemes[i].length = (int) strlen(lexemes[i].text);
 		lexemes[i].weight = pq_getmsgfloat4(message);
 	}
+	/* the caller raises an error if any other bytes remain */
+	if (n > 0 && message->cursor < message->len && message->data[message->cursor] == 1)
+		lexemes[n - 1].is_prefix = pq_getmsgbyte(message);
 	PG_RETURN_POINTER(bm25_weights_make(&constants, lexemes, n));
 }
 
@@ -376,7 +392,7 @@ Datum
 bm25_weights_send(PG_FUNCTION_ARGS)
 {
 	const Bm25Weights *query = (const Bm25Weights *) PG_DETOAST_DATUM(PG_GETARG_DATUM(0));
-	const Bm25Lexeme *lexemes = sorted_lexemes(query);
+	const Bm25Lexeme *lexemes = bm25_weights_lexemes(query);
 	StringInfoData message;
 
 	pq_begintypsend(&message);
@@ -387,6 +403,8 @@ bm25_weights_send(PG_FUNCTION_ARGS)
 	{
 		pq_sendstring(&message, lexemes[i].text);
 		pq_sendfloat4(&message, lexemes[i].weight);
+		if (lexemes[i].is_prefix)
+			pq_sendbyte(&message, 1);
 	}
 	PG_RETURN_BYTEA_P(pq_endtypsend(&message));
 }

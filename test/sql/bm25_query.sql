@@ -173,6 +173,12 @@ SELECT $$ k1 = 0.30000000000000004 b=1 mean_length=1e-3 mean_weight=10
 SELECT :'weights' AS weights, :'weights'::bm25_weights::text = :'weights' AS is_same;
 RESET extra_float_digits;
 SELECT bm25_weights_send($$k1=1 b=0.5 mean_length=2 mean_weight=1 'b':1 'a':2$$);
+-- A prefix is a term of its own, which follows the whole words.
+SELECT weights, bm25_weights_send(weights), 'a ab:1,2 abc b'::tsvector <#> weights AS distance
+	FROM CAST($$k1=1 b=0 mean_length=2 mean_weight=1 'ab' *:4 'b':1 'ab':3$$ AS bm25_weights)
+		weights;
+SELECT $$k1=1 b=1 mean_length=1 mean_weight=1 'a'*:1 'b'*:1$$::bm25_weights;
+SELECT $$k1=1 b=1 mean_length=1 mean_weight=1 ''*:1$$::bm25_weights;
 SELECT 'flood'::tsvector <#> 'flood plains';
 SELECT 'k1=1 b=x'::bm25_weights;
 SELECT 'k1=1 b=2 mean_length=1 mean_weight=1'::bm25_weights;

@@ -126,7 +126,7 @@ SELECT e.bytes / pg_relation_size('bold_words_idx')::float8 BETWEEN 0.7 AND 1.7 
 	FROM (SELECT count(words), avg(length(words))::int FROM bold) b,
 		hnswc_estimate(count, avg, 'tsvector_bm25_ops', '{}', 'inverted') e;
 
--- Lexemes with the same hash count as one word, in rows and in queries.
+-- Lexemes with the same hash are different words, in rows and in queries.
 SELECT min(word) AS one, max(word) AS other
 	FROM (SELECT 'w' || generate_series(1000, 150000) AS word) words
 	GROUP BY (hashtext(word) & 4294967295) % 2147483647 HAVING count(*) = 2 ORDER BY 1 LIMIT 1 \gset

@@ -116,8 +116,8 @@ FROM (VALUES
 	('too many positions', int32(1) || entry(0, 1, 1) || 'a ' || int16(2) || int16(1))
 ) t (name, bytes);
 
--- These weights have a count, four constants, two hashes, two weights and two lexemes. Searches do
--- not read the lexemes.
+-- These weights have a count, four constants, two ends, two weights and two lexemes. The operator
+-- checks only the lexemes that it compares. Without a flag in their ends, they may have any order.
 SELECT name, result, string_agg(use, ', ' ORDER BY use) AS uses
 FROM as_bytes($$k1=0 b=0 mean_length=1 mean_weight=1 'a':1 'b':1$$) good, LATERAL (VALUES
 	('correct', good),
@@ -125,15 +125,18 @@ FROM as_bytes($$k1=0 b=0 mean_length=1 mean_weight=1 'a':1 'b':1$$) good, LATERA
 	('negative count', overlay(good PLACING int32(-1) FROM 1)),
 	('too many lexemes', overlay(good PLACING int32(3) FROM 1)),
 	('k1 is NaN', overlay(good PLACING int32(-1) || int32(-1) FROM 5)),
-	('negative hash', overlay(good PLACING int32(-1) FROM 37)),
-	('equal hashes', overlay(good PLACING substr(good, 37, 4) FROM 41)),
-	('hash out of range', overlay(good PLACING int32(2147483647) FROM 41)),
+	('correct, unordered', overlay(substr(good, 1, 52) PLACING int32(7) FROM 37) || '\x62006100'),
+	('unordered and twice', overlay(substr(good, 1, 52) PLACING int32(7) FROM 37) || '\x61006100'),
+	('unordered without an end', overlay(substr(good, 1, 55) PLACING int32(7) FROM 37)),
+	('end beyond the value', overlay(good PLACING int32(-1) FROM 37)),
+	('equal ends', overlay(good PLACING substr(good, 37, 4) FROM 41)),
+	('wrong order', substr(good, 1, 52) || '\x62006100'),
 	('infinite weight', overlay(good PLACING int32(2139095040) FROM 45)),
 	('lexeme without an end', substr(good, 1, 55))
 ) t (name, bytes), (VALUES
 	('text', 'SELECT as_weights(%L)'),
 	('binary', 'SELECT length(bm25_weights_send(as_weights(%L)))'),
-	('operator', $$SELECT tsvector 'a' <#> as_weights(%L)$$),
+	('operator', $$SELECT tsvector 'a b' <#> as_weights(%L)$$),
 	('scan', 'SELECT count(*) FROM (SELECT FROM ranked ORDER BY words <#> as_weights(%L)) s')
 ) u (use, statement), outcome(format(statement, bytes)) result
 GROUP BY name, result ORDER BY name <> 'correct', name COLLATE "C", result COLLATE "C";

@@ -24,7 +24,7 @@
 #include "nodes/makefuncs.h"
 #include "quantize/metric.h"
 #include "quantize/operator.h"
-#include "type/bm25.h"
+#include "type/bm25_terms.h"
 #include "type/halfvec.h"
 #include "type/int8vec.h"
 #include "type/sparsevec.h"
