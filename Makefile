@@ -29,7 +29,7 @@ OBJS = $(patsubst %.c,%.o,$(filter-out src/alias/% src/library_pgvector.c, \
 
 # The install scripts consist of several parts.
 PARTS = $(patsubst %,sql/%.sql,preamble vector halfvec sparsevec int8vec bit hnsw key_columns \
-	ivfflat inverted bm25 max_sim mmr index_functions unused_support)
+	ivfflat ivfflat_keys inverted inverted_keys bm25 max_sim mmr index_functions unused_support)
 DATA_built = sql/built/hnswc--$(EXTVERSION).sql
 # The update scripts, which never change after their release. Those of the other names follow.
 # The first one is not installed, because it needs C functions that only 0.5.0 had.
@@ -138,7 +138,8 @@ uninstall-vector:
 # file.
 BESIDE_OBJS = $(OBJS:src/library_hnswc.o=src/library_pgvector.o)
 BESIDE_LIBRARY = hnswc_pgvector$(DLSUFFIX)
-BESIDE_PARTS = $(patsubst %,sql/%.sql,hnsw key_columns ivfflat max_sim mmr index_functions)
+BESIDE_PARTS = $(patsubst %,sql/%.sql,hnsw key_columns ivfflat ivfflat_keys \
+	max_sim mmr index_functions)
 BESIDE_UPDATES = $(DATA:sql/hnswc--%=sql/built/hnswc_pgvector--%)
 BESIDE_FILES = sql/built/hnswc_pgvector.control sql/built/hnswc_pgvector--$(EXTVERSION).sql \
 	$(BESIDE_UPDATES)

@@ -30,4 +30,8 @@ include sql/hnswc--1.0.0--1.1.0.sql
 	THEN
 include sql/hnswc--1.1.0--1.2.0.sql
 	END IF;
+	IF NOT EXISTS (SELECT FROM pg_catalog.pg_opclass WHERE opcname = 'ivfflat_int4_ops'::pg_catalog.name)
+	THEN
+include sql/hnswc--1.2.0--1.3.0.sql
+	END IF;
 END $update$;

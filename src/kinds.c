@@ -104,23 +104,22 @@ const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, &inverted_kind,
  * only. For an index with key columns, key_index_describe() changes amoptionalkey and
  * amsearchnulls.
  */
-#define COMMON_MEMBERS                                                                         \
-	.type = T_IndexAmRoutine, .amsupport = HNSWC_NPROCS, .amcanorderbyop = true,               \
-	.amoptionalkey = true, .amsearcharray = true, AM_BUILDS_IN_PARALLEL, .ambuild = hnswbuild, \
-	.ambuildempty = hnswbuildempty, .aminsert = hnswinsert, .ambulkdelete = hnswbulkdelete,    \
-	.amvacuumcleanup = hnswvacuumcleanup, .amcostestimate = hnswcostestimate,                  \
-	.amvalidate = hnswvalidate, .ambeginscan = hnswbeginscan, .amrescan = hnswrescan,          \
-	.amgettuple = hnswgettuple, .amendscan = hnswendscan
+#define COMMON_MEMBERS                                                                            \
+	.type = T_IndexAmRoutine, .amsupport = HNSWC_NPROCS, .amcanorderbyop = true,                  \
+	.amcanmulticol = true, .amoptionalkey = true, .amsearcharray = true, AM_BUILDS_IN_PARALLEL,   \
+	.ambuild = hnswbuild, .ambuildempty = hnswbuildempty, .aminsert = hnswinsert,                 \
+	.ambulkdelete = hnswbulkdelete, .amvacuumcleanup = hnswvacuumcleanup,                         \
+	.amcostestimate = hnswcostestimate, .amvalidate = hnswvalidate, .ambeginscan = hnswbeginscan, \
+	.amrescan = hnswrescan, .amgettuple = hnswgettuple, .amendscan = hnswendscan
 
 /*
- * Key columns stand before the vector. VACUUM keeps links in maintenance_work_mem, which its
+ * VACUUM keeps links in maintenance_work_mem, which its
  * workers have to share.
  */
 static const IndexAmRoutine hnsw_routine = {
 	COMMON_MEMBERS,
 	.amoptions = hnswoptions,
 	.ambuildphasename = hnswbuildphasename,
-	.amcanmulticol = true,
 	.amusemaintenanceworkmem = true,
 	.amparallelvacuumoptions = VACUUM_OPTION_PARALLEL_BULKDEL | VACUUM_OPTION_PARALLEL_COND_CLEANUP,
 };

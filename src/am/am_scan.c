@@ -97,7 +97,7 @@ hnswgettuple(IndexScanDesc scan, ScanDirection dir)
 	Assert(CurrentMemoryContext == cxt);
 	/* after the search, because VACUUM may have removed rows while it ran */
 	CHECK_SNAPSHOT_AGE(scan->xs_snapshot, scan->heapRelation);
-	scan->xs_recheck = false;
+	scan->xs_recheck = so->rechecks_keys;
 	scan->xs_recheckorderby = false;
 	counters_leave(&so->counters, &call);
 	return found;

@@ -4,8 +4,8 @@
  *
  * An operator class for vectors has an ordering operator (strategy 1), one of this extension's
  * distances, and the support function of that distance (number 1). One for key columns has equality
- * (strategy 2) and a hash function that goes with it (number 2). A family may have equality between
- * two types, each with its hash function.
+ * (strategy 2), and may have comparisons (ordered_key.h). In hnsw, it has only equality, and a hash
+ * function that goes with it (number 2). A family may have operators between two types.
  *
  * The argument of a hash function is not checked: it is given a value of the column's type as it
  * is.
@@ -18,7 +18,10 @@
 #include "catalog/pg_amop.h"
 #include "catalog/pg_opclass.h"
 #include "catalog/pg_type.h"
+#include "commands/defrem.h"
 #include "index/column/catalog.h"
+#include "index/column/ordered_key.h"
+#include "library.h"
 #include "utils/catcache.h"
 #include "utils/lsyscache.h"
 #include "utils/regproc.h"
@@ -37,21 +40,26 @@ has_hash(Oid family, Oid type)
 static const char *
 operator_fault(Form_pg_amop op)
 {
+	bool is_graph = strcmp(get_am_name(op->amopmethod), this_library->methods[KIND_GRAPH]) == 0;
 	const char *fault = NULL;
 
-	if (op->amopstrategy == HNSWC_EQUAL_STRATEGY)
+	if (op->amopstrategy >= HNSWC_EQUAL_STRATEGY &&
+		op->amopstrategy <= (is_graph ? HNSWC_EQUAL_STRATEGY : KEY_GREATER_STRATEGY))
 	{
 		if (op->amoppurpose != AMOP_SEARCH ||
 			!check_amop_signature(op->amopopr, BOOLOID, op->amoplefttype, op->amoprighttype))
-			return "The operator for strategy 2 must be a search operator that returns boolean.";
-		if (!has_hash(op->amopfamily, op->amoplefttype) ||
-			!has_hash(op->amopfamily, op->amoprighttype))
+			return psprintf(
+				"The operator for strategy %d must be a search operator that returns boolean.",
+				op->amopstrategy);
+		if (is_graph && (!has_hash(op->amopfamily, op->amoplefttype) ||
+						 !has_hash(op->amopfamily, op->amoprighttype)))
 			return "Each operand type must have a hash function (support function 2) that returns "
 				   "integer.";
 		return NULL;
 	}
 	if (op->amopstrategy != HNSWC_DISTANCE_STRATEGY)
-		return "Valid strategy numbers are 1 (distance) and 2 (equality).";
+		return is_graph ? "Valid strategy numbers are 1 (distance) and 2 (equality)."
+						: "Valid strategy numbers are 1 (distance) and 2 to 6 (comparisons).";
 	if (op->amopopr != catalog_distance(op->amopfamily, op->amoplefttype))
 		return "An operator family can have only one distance operator for each indexed type.";
 	if (op->amoppurpose != AMOP_ORDER || !opfamily_can_sort_type(op->amopsortfamily, FLOAT8OID))

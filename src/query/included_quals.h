@@ -16,9 +16,8 @@
 
 #include "postgres.h"
 
-#include <math.h>
-
 #include "index/column/included_columns.h"
+#include "index/column/ordered_key.h"
 #include "nodes/execnodes.h"
 
 /*
@@ -96,21 +95,6 @@ extern void included_quals_start(IncludedQuals *quals);
  * table's range table index in the condition's query. The caller holds a lock on the table.
  */
 extern bool included_quals_condition(Relation index, Index relid, Node *condition);
-
-/*
- * Converts a float to an integer that sorts like it. -0 becomes 0, and NaN is greater than all
- * other values.
- */
-static inline int64
-sortable_float(double value)
-{
-	int64 bits;
-
-	if (unlikely(isnan(value)))
-		return PG_INT64_MAX;
-	memcpy(&bits, &value, sizeof(bits));
-	return bits < 0 ? PG_INT64_MIN - bits : bits;
-}
 
 /* Converts a stored value to an integer that sorts like it. `from` need not be aligned. */
 static inline int64

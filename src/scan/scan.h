@@ -102,8 +102,8 @@ typedef struct ScanMethods
 	 */
 	CandidateSource *(*create)(VectorScan *so);
 	/*
-	 * Prepares the search for a new query vector. If the index has key columns, also sets so->nrows
-	 * and so->is_empty for the requested values.
+	 * Prepares the search for a new query vector. If the index has key columns, also sets
+	 * so->nrows, so->is_empty and so->rechecks_keys for the requested values.
 	 */
 	void (*start)(VectorScan *so);
 
@@ -264,6 +264,7 @@ struct VectorScan
 	/* estimated rows in the index that match the conditions on key columns, if any; at least 1 */
 	double nrows;
 	bool is_empty;           /* no row with a vector matches the conditions on key columns */
+	bool rechecks_keys;      /* the search may find rows that fail these conditions (key_set.h) */
 	CandidateSource *search; /* the search of the index's kind */
 	/* enumerates the rows that pass the filter, or all rows, instead of searching */
 	CandidateSource exact;

@@ -249,7 +249,9 @@ open_conditions(const VectorScan *so, RowOrigin origin)
 		return origin == FROM_INDEX && tid_set != NULL && !tid_set->recheck
 				   ? NULL
 				   : so->filter->conditions;
-	return origin == FROM_INDEX ? NULL : ((const IndexScanState *) node)->indexqualorig;
+	return origin == FROM_INDEX && !so->rechecks_keys
+			   ? NULL
+			   : ((const IndexScanState *) node)->indexqualorig;
 }
 
 double

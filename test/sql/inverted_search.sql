@@ -226,7 +226,6 @@ RESET enable_seqscan;
 CREATE INDEX ON u USING inverted (v);
 CREATE INDEX ON u USING inverted (dense);
 CREATE INDEX ON t USING inverted (v sparsevec_l2_ops);
-CREATE INDEX ON t USING inverted (g, v);
 CREATE INDEX ON t USING inverted (v) INCLUDE (g);
 CREATE INDEX ON t USING inverted (v) WITH (bits = 4);
 ALTER INDEX t_ip SET (ef_search = 10);

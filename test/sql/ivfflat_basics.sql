@@ -10,7 +10,6 @@ CREATE INDEX ON t USING ivfflat (b bit_hamming_ops) WITH (bits = 4);
 CREATE INDEX ON t USING ivfflat (v vector_l1_ops);
 CREATE INDEX ON t USING ivfflat (s sparsevec_l2_ops);
 CREATE INDEX ON t USING ivfflat (plain);
-CREATE INDEX ON t USING ivfflat (id, v);
 CREATE INDEX ON t USING ivfflat (id);
 -- error messages that both access methods have name ivfflat
 CREATE TABLE wide (b bit(64001), any_bits varbit(8));

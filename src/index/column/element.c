@@ -459,24 +459,23 @@ is_vector_class(Relation index, int column)
 void
 element_check_columns(Relation index)
 {
+	const char *method = get_am_name(index->rd_rel->relam);
 	int nvectors = 0;
 
 	for (int i = 0; i < IndexRelationGetNumberOfKeyAttributes(index); i++)
 		nvectors += is_vector_class(index, i);
-	if (nvectors == 0 && !index->rd_indam->amcanmulticol)
-		element_raise_class(index, "It has no support function.");
 	if (nvectors == 0)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-						errmsg("an hnsw index needs a vector column"),
+						errmsg("an %s index needs a vector column", method),
 						errdetail("Columns before the vector are key columns."),
 						errhint("Add the vector as a column of the index.")));
 	if (nvectors > 1)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("an hnsw index cannot have more than one vector column"),
+						errmsg("an %s index cannot have more than one vector column", method),
 						errhint("Create a separate index for each vector column.")));
 	if (!is_vector_class(index, element_column(index)))
 		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-						errmsg("the vector must be the last column of an hnsw index"),
+						errmsg("the vector must be the last column of an %s index", method),
 						errhint("List key columns before the vector column, or create a separate "
 								"B-tree index on the columns that queries filter by.")));
 }

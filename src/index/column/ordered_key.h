@@ -1,5 +1,6 @@
 /*
- * ordered_key.h: the key columns of ivfflat and inverted, as byte strings that sort like the values.
+ * ordered_key.h: the key columns of ivfflat and inverted, as byte strings that sort like the
+ * values.
  *
  * All keys of an index have the same size. Equal values have equal bytes, and memcmp() orders keys
  * by their first column, then by the second one, and so on. Each column begins with a byte that is
@@ -14,17 +15,29 @@
 
 #include "postgres.h"
 
+#include <math.h>
+
+#include "access/stratnum.h"
 #include "utils/rel.h"
 
 /* Maximum size of a key, in bytes. Three UUIDs and a timestamp fit. */
 #define ORDERED_KEY_MAX_SIZE 64
+
+/* Maximum size of a column, with its null byte. */
+#define ORDERED_COLUMN_MAX_SIZE 17
+
+/* Strategy numbers of the operators besides HNSWC_EQUAL_STRATEGY. Only ivfflat has them. */
+#define KEY_LESS_STRATEGY 3
+#define KEY_LESS_EQUAL_STRATEGY 4
+#define KEY_GREATER_EQUAL_STRATEGY 5
+#define KEY_GREATER_STRATEGY 6
 
 typedef struct OrderedColumn
 {
 	Oid type; /* input type of the operator class */
 	Oid collation;
 	uint8 offset; /* of its null byte in a key */
-	uint8 size;   /* of its value */
+	uint8 size;   /* with its null byte */
 } OrderedColumn;
 
 /* The columns of an index before its vector. */
@@ -46,5 +59,28 @@ extern void ordered_key_open(Relation index, OrderedColumns *columns);
  */
 extern void ordered_key_write(const OrderedColumns *columns, const Datum *values,
 							  const bool *isnull, uint8 *key);
+
+/*
+ * Writes the bytes of a column's least and greatest value that may satisfy `column operator value`,
+ * each with its null byte. The value is not null, and has a type of the column's operator family.
+ * Returns false if there is no such value. Sets *is_lossy if some between them may fail, too.
+ */
+extern bool ordered_key_range(const OrderedColumn *column, StrategyNumber strategy, Oid type,
+							  Datum value, uint8 *first, uint8 *last, bool *is_lossy);
+
+/*
+ * Converts a float to an integer that sorts like it. -0 becomes 0, and NaN is greater than all
+ * other values.
+ */
+static inline int64
+sortable_float(double value)
+{
+	int64 bits;
+
+	if (unlikely(isnan(value)))
+		return PG_INT64_MAX;
+	memcpy(&bits, &value, sizeof(bits));
+	return bits < 0 ? PG_INT64_MIN - bits : bits;
+}
 
 #endif /* HNSWC_ORDERED_KEY_H */

@@ -1,0 +1,284 @@
+/*
+ * ordered_key.c: converts values to the bytes of ordered keys; see ordered_key.h.
+ *
+ * Except for a UUID, a value is first converted to an integer that sorts like it, its number.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "common/int.h"
+#include "compat.h"
+#include "index/column/element.h"
+#include "index/column/ordered_key.h"
+#include "port/pg_bswap.h"
+#include "utils/builtins.h"
+#include "utils/date.h"
+#include "utils/timestamp.h"
+#include "utils/uuid.h"
+
+/* The offset of a time zone, in seconds, is less than half of this. */
+#define ZONE_RANGE (1 << 17)
+
+/*
+ * The place of a value among the numbers of a column. `first` is the least number that may not be
+ * less than the value, and `last` the greatest one that may not be greater. They are equal if the
+ * value has a number, and adjacent if it lies between two.
+ */
+typedef struct Place
+{
+	int64 first;
+	int64 last;
+	bool is_certain; /* "may" can be left out above */
+} Place;
+
+/* Returns the size of a type's values in a key, or 0 if it is not supported. */
+static int
+value_size(Oid type)
+{
+	switch (type)
+	{
+		case BOOLOID:
+			return 1;
+		case INT2OID:
+			return sizeof(int16);
+		case INT4OID:
+		case DATEOID:
+		case ANYENUMOID:
+			return sizeof(int32);
+		case INT8OID:
+		case FLOAT4OID:
+		case FLOAT8OID:
+		case NUMERICOID:
+		case TIMEOID:
+		case TIMETZOID:
+		case TIMESTAMPOID:
+		case TIMESTAMPTZOID:
+		case TEXTOID:
+		case BPCHAROID:
+			return sizeof(int64);
+		case UUIDOID:
+			return UUID_LEN;
+		default:
+			return 0;
+	}
+}
+
+void
+ordered_key_open(Relation index, OrderedColumns *columns)
+{
+	columns->n = element_column(index);
+	columns->size = 0;
+	for (int i = 0; i < columns->n; i++)
+	{
+		Oid type = index->rd_opcintype[i];
+
+		/* a superuser may have created the operator class */
+		if (value_size(type) == 0)
+			ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+							errmsg("type %s is not supported for key columns of index \"%s\"",
+								   format_type_be(type), RelationGetRelationName(index)),
+							errhint("Index an expression that casts the column to text.")));
+		columns->columns[i] = (OrderedColumn){type, index->rd_indcollation[i],
+											  (uint8) columns->size, 1 + value_size(type)};
+		columns->size += columns->columns[i].size;
+	}
+	if (columns->size > ORDERED_KEY_MAX_SIZE)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("key columns of index \"%s\" require %d bytes, but the maximum is %d",
+						RelationGetRelationName(index), columns->size, ORDERED_KEY_MAX_SIZE),
+				 errdetail("A uuid takes 17 bytes, and other types take at most 9."),
+				 errhint("Leave out columns that queries rarely filter by.")));
+}
+
+/* Returns the number of a value. Integers of all widths have the same numbers, as do floats. */
+static int64
+number_of(Oid type, Oid collation, Datum value)
+{
+	switch (type)
+	{
+		case BOOLOID:
+			return DatumGetBool(value);
+		case INT2OID:
+			return DatumGetInt16(value);
+		case INT4OID:
+		case DATEOID:
+			return DatumGetInt32(value);
+		case ANYENUMOID:
+			return (int32) DatumGetObjectId(value);
+		case FLOAT4OID:
+			return sortable_float(DatumGetFloat4(value));
+		case FLOAT8OID:
+			return sortable_float(DatumGetFloat8(value));
+		case NUMERICOID:
+			return sortable_float(
+				DatumGetFloat8(DirectFunctionCall1(numeric_float8_no_overflow, value)));
+		case TIMETZOID:
+		{
+			const TimeTzADT *time = DatumGetTimeTzADTP(value);
+
+			/* by the time in UTC, and then by the zone */
+			return (time->time + time->zone * USECS_PER_SEC) * ZONE_RANGE + time->zone;
+		}
+		case TEXTOID:
+		case BPCHAROID:
+			return DatumGetInt64(
+				DirectFunctionCall2Coll(type == TEXTOID ? hashtextextended : hashbpcharextended,
+										collation, value, Int64GetDatum(0)));
+		default:
+			return DatumGetInt64(value);
+	}
+}
+
+/* Returns the greatest number that fits into a column. The least one is its complement. */
+static int64
+greatest_number(const OrderedColumn *column)
+{
+	return PG_INT64_MAX >> BITS_PER_BYTE * (sizeof(int64) + 1 - column->size);
+}
+
+/* Writes the null byte and the value of a column. */
+static void
+write_number(const OrderedColumn *column, int64 number, uint8 *to)
+{
+	uint64 bytes = pg_hton64((uint64) number + (uint64) greatest_number(column) + 1);
+
+	*to = 0;
+	memcpy(to + 1, (uint8 *) (&bytes + 1) - (column->size - 1), column->size - 1);
+}
+
+/* Likewise for a value of the column's own type. */
+static void
+write_value(const OrderedColumn *column, Datum value, uint8 *to)
+{
+	*to = 0;
+	if (column->type == UUIDOID)
+		memcpy(to + 1, DatumGetUUIDP(value)->data, UUID_LEN);
+	else
+		write_number(column, number_of(column->type, column->collation, value), to);
+}
+
+void
+ordered_key_write(const OrderedColumns *columns, const Datum *values, const bool *isnull,
+				  uint8 *key)
+{
+	memset(key, 0, columns->size);
+	for (int i = 0; i < columns->n; i++)
+	{
+		const OrderedColumn *column = &columns->columns[i];
+
+		if (isnull[i])
+			key[column->offset] = 1;
+		else
+			write_value(column, values[i], key + column->offset);
+	}
+}
+
+/*
+ * Returns the place of a finite timestamp in the session's time zone (`sign` is 1), or in UTC (-1).
+ * Within a day of a change of the zone's offset, it allows for both offsets, because local times
+ * are then skipped or repeated.
+ */
+static Place
+shift_zone(Timestamp time, int sign)
+{
+	pg_time_t start = timestamptz_to_time_t(time) - SECS_PER_DAY;
+	pg_time_t boundary;
+	long before, after;
+	int is_dst;
+	int found = pg_next_dst_boundary(&start, &before, &is_dst, &boundary, &after, &is_dst,
+									 session_timezone);
+
+	if (found < 0)
+		return (Place){time - USECS_PER_DAY, time + USECS_PER_DAY, false};
+	if (found == 0 || boundary > start + 2 * SECS_PER_DAY)
+		after = before;
+	return (Place){time + Min(sign * before, sign * after) * USECS_PER_SEC,
+				   time + Max(sign * before, sign * after) * USECS_PER_SEC, before == after};
+}
+
+/* Returns the date of a timestamp, which may be before the epoch. */
+static int64
+day_of(Timestamp time)
+{
+	return time / USECS_PER_DAY - (time % USECS_PER_DAY < 0);
+}
+
+/* Returns the place of a date or a timestamp in a column of another one of these types. */
+static Place
+place_in_time(Oid column, Oid type, int64 number)
+{
+	Place place = {number, number, true};
+
+	if (type == DATEOID)
+	{
+		/*
+		 * a finite date beyond the range of timestamps is converted to infinity, but is not equal
+		 */
+		if (!DATE_TO_TIMESTAMP((DateADT) number, column == TIMESTAMPTZOID, &number))
+			number += number > 0 ? -1 : 1;
+		return (Place){number, number, true};
+	}
+	if (TIMESTAMP_NOT_FINITE(number))
+	{
+		if (column == DATEOID)
+			place.first = place.last = number < 0 ? DATEVAL_NOBEGIN : DATEVAL_NOEND;
+		return place;
+	}
+	if (type == TIMESTAMPTZOID || column == TIMESTAMPTZOID)
+		place = shift_zone(number, type == TIMESTAMPTZOID ? 1 : -1);
+	if (column == DATEOID)
+		place = (Place){day_of(place.first - 1) + 1, day_of(place.last), place.is_certain};
+	return place;
+}
+
+static Place
+place_of(const OrderedColumn *column, Oid type, Datum value)
+{
+	int64 number = number_of(type, column->collation, value);
+
+	if (type != column->type && (type == DATEOID || type == TIMESTAMPOID || type == TIMESTAMPTZOID))
+		return place_in_time(column->type, type, number);
+	return (Place){number, number, type != NUMERICOID && type != TEXTOID && type != BPCHAROID};
+}
+
+bool
+ordered_key_range(const OrderedColumn *column, StrategyNumber strategy, Oid type, Datum value,
+				  uint8 *first, uint8 *last, bool *is_lossy)
+{
+	Place place;
+	int64 from = PG_INT64_MIN;
+	int64 to = PG_INT64_MAX;
+
+	if (column->type == UUIDOID)
+	{
+		Assert(strategy == HNSWC_EQUAL_STRATEGY);
+		write_value(column, value, first);
+		write_value(column, value, last);
+		return true;
+	}
+	place = place_of(column, type, value);
+	*is_lossy |= !place.is_certain;
+	if (place.is_certain && strategy == KEY_LESS_STRATEGY)
+	{
+		if (pg_sub_s64_overflow(place.first, 1, &to))
+			return false;
+	}
+	else if (place.is_certain && strategy == KEY_GREATER_STRATEGY)
+	{
+		if (pg_add_s64_overflow(place.last, 1, &from))
+			return false;
+	}
+	else
+	{
+		if (strategy != KEY_LESS_STRATEGY && strategy != KEY_LESS_EQUAL_STRATEGY)
+			from = place.first;
+		if (strategy != KEY_GREATER_STRATEGY && strategy != KEY_GREATER_EQUAL_STRATEGY)
+			to = place.last;
+	}
+	from = Max(from, ~greatest_number(column));
+	to = Min(to, greatest_number(column));
+	write_number(column, from, first);
+	write_number(column, to, last);
+	return from <= to;
+}
