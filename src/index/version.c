@@ -5,7 +5,7 @@
  * be neither searched nor changed. The planner ignores it, so queries read the table, and changes
  * of the table are not applied to the index. Before the first such change, the index is marked as
  * abandoned. Otherwise an older library, which can read its format, would miss new rows and return
- * deleted ones.
+ * deleted ones. The same holds for an index on a tsvector of version 7, which has no words.
  *
  * An index of a newer format is in use by sessions that have a newer library. It is never
  * abandoned: changes of its table raise an error instead.
@@ -47,6 +47,9 @@ version_of(Relation index)
 			version = ABANDONED_VERSION;
 		else if (magic == HNSWC_MAGIC)
 			version = page_meta(page)->version;
+		if (magic == HNSWC_MAGIC && version == HNSWC_MIN_VERSION &&
+			page_meta(page)->type == ELEMENT_TSVECTOR)
+			version = ABANDONED_VERSION;
 		page_unlock(buffer);
 	}
 	if (version >= HNSWC_MIN_VERSION && version <= kind_of(index)->latest_version)

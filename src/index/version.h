@@ -9,8 +9,9 @@
 #include "utils/rel.h"
 
 /*
- * Returns the format version of an index's file, or 0 if the index was abandoned or built by
- * pgvector. Reads the meta page, but does not report corruption.
+ * Returns the format version of an index's file, or 0 if the index was abandoned, was built by
+ * pgvector, or has version 7 and the type tsvector. Reads the meta page, but does not report
+ * corruption.
  */
 extern uint32 version_of(Relation index);
 /*

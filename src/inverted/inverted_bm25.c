@@ -14,87 +14,22 @@
 
 #include "access/genam.h"
 #include "inverted/inverted_bm25.h"
-#include "inverted/inverted_store.h"
+#include "inverted/inverted_matches.h"
 #include "type/bm25_terms.h"
 #include "utils/builtins.h"
 #include "utils/syscache.h"
 
-typedef struct Statistics
-{
-	QueryTerms query;
-	double nrows;
-	double length;     /* of all rows */
-	double npositions; /* in all rows */
-	double *nmatches;  /* for each term of the query: the rows that have it */
-	int *in_segment;   /* the same for one segment, which counts only if it is read completely */
-} Statistics;
-
-static void
-add_rows(Statistics *statistics, uint32 nrows, TextSize size)
-{
-	statistics->nrows += nrows;
-	statistics->length += size.length;
-	statistics->npositions += size.npositions;
-}
-
-/* InvertedWalk.visit_row */
-static void
-count_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
-{
-	Statistics *statistics = walk->arg;
-
-	add_rows(statistics, 1, cursor->row.size);
-	for (int i = 0; i < cursor->row.n; i++)
-	{
-		int position = query_terms_find(&statistics->query, cursor->row.terms[i]);
-
-		if (position >= 0)
-			statistics->nmatches[position]++;
-	}
-}
-
-/* A ListVisitor. `arg` is Statistics.in_segment. */
-static void
-count_postings(void *arg, int position, const uint16 *rows, const TermWeight *weights, int n)
-{
-	((int *) arg)[position] += n;
-}
-
-/* InvertedWalk.visit_segment */
-static bool
-count_segment(InvertedWalk *walk, const InvertedSegment *segment)
-{
-	Statistics *statistics = walk->arg;
-	SparseView query = statistics->query.vector;
-
-	memset(statistics->in_segment, 0, query.n * sizeof(int));
-	if (!inverted_segment_visit_lists(segment, query, count_postings, statistics->in_segment))
-		return false;
-	add_rows(statistics, segment->ref.nrows, segment->total);
-	for (int i = 0; i < query.n; i++)
-		statistics->nmatches[i] += statistics->in_segment[i];
-	return true;
-}
-
 /* Returns the statistics of a query's terms in some opened indexes, and closes these. */
-static Statistics
+static WordStatistics
 read_statistics(const Bm25Weights *query, List *indexes)
 {
-	Statistics statistics = {.query = bm25_query_terms((const struct varlena *) query),
-							 .nmatches = palloc0(query->n * sizeof(double)),
-							 .in_segment = palloc(query->n * sizeof(int))};
+	QueryTerms terms = bm25_query_terms((const struct varlena *) query);
+	WordStatistics statistics = {.nmatches = palloc0(query->n * sizeof(double))};
 	ListCell *cell;
 
 	foreach (cell, indexes)
 	{
-		InvertedStore store;
-		InvertedWalk walk = {.store = &store,
-							 .visit_row = count_pending_row,
-							 .visit_segment = count_segment,
-							 .arg = &statistics};
-
-		inverted_store_init(&store, lfirst(cell), state_get(lfirst(cell)));
-		inverted_walk(&walk);
+		inverted_add_statistics(lfirst(cell), NULL, &terms, &statistics);
 		index_close(lfirst(cell), NoLock);
 	}
 	return statistics;
@@ -125,7 +60,7 @@ static Bm25Weights *
 compute_weights(const Bm25Arguments *arguments)
 {
 	Bm25Weights *query;
-	Statistics statistics;
+	WordStatistics statistics;
 
 	if (!SearchSysCacheExists1(TSCONFIGOID, ObjectIdGetDatum(arguments->config)))
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
@@ -143,9 +78,7 @@ compute_weights(const Bm25Arguments *arguments)
 	}
 	for (int i = 0; i < query->n; i++)
 	{
-		Bm25Lexeme lexeme = bm25_weights_lexeme(query, i);
-		int position = query_terms_find(&statistics.query, bm25_term(lexeme.text, lexeme.length));
-		double n = Min(statistics.nmatches[position], statistics.nrows);
+		double n = Min(statistics.nmatches[i], statistics.nrows);
 
 		BM25_WEIGHTS(query)[i] *= log1p((statistics.nrows - n + 0.5) / (n + 0.5));
 	}

@@ -47,7 +47,11 @@ inverted_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *pa
 	BlockNumber pages;
 	double visible;
 
+	/* raises an error for key columns that are too wide, before the file has a page */
+	ordered_key_open(index, &(OrderedColumns){0});
 	metapage_init(&meta, params, 0);
+	if (inverted_has_dictionary(params))
+		meta.version = VERSION_DICTIONARY;
 	memcpy(meta.kind_fields, &own, sizeof(own));
 	metapage_create(index, fork, &meta, NULL);
 	metapage_append(index, fork, PAGE_PENDING, &ring, sizeof(ring));
@@ -89,11 +93,14 @@ free_segment(InvertedBuild *build, const SegmentRef *ref)
 {
 	FreeSpace *space = &build->space;
 	InvertedSegment segment;
+	List *blocks;
+	ListCell *cell;
 
 	inverted_segment_open(&segment, &build->store, ref);
-	space->blocks = bms_add_member(space->blocks, (int) ref->root);
-	for (int i = 0; i < segment.npages; i++)
-		space->blocks = bms_add_member(space->blocks, (int) segment.pages[i].block);
+	blocks = inverted_segment_blocks(&segment);
+	foreach (cell, blocks)
+		space->blocks = bms_add_member(space->blocks, lfirst_int(cell));
+	list_free(blocks);
 	space->last = 0;
 }
 
@@ -129,9 +136,10 @@ static void
 inverted_add_row(BuildProcess *process, const IndexRow *row)
 {
 	InvertedBuild *build = process->own;
-	const RowTerms *terms = &row->vectors.terms;
+	uint8 key[ORDERED_KEY_MAX_SIZE];
+	InvertedRow stored = inverted_row(&build->store, row, key);
 
-	if (build->batch != NULL && !inverted_batch_has_room(build->batch, terms->n))
+	if (build->batch != NULL && !inverted_batch_has_room(build->batch, &stored))
 	{
 		write_batch(build);
 		merge_due_segments(process);
@@ -139,7 +147,7 @@ inverted_add_row(BuildProcess *process, const IndexRow *row)
 	if (build->batch == NULL)
 		build->batch = inverted_batch_create(&build->space, new_id(process),
 											 1024.0 * maintenance_work_mem / process->nprocesses);
-	inverted_batch_add(build->batch, row->tid, terms);
+	inverted_batch_add(build->batch, row->tid, &stored);
 }
 
 /* The id of a process's own directory, which is greater than that of any segment. */

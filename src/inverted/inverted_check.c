@@ -5,11 +5,14 @@
  * their pages. It also proves that:
  *
  *   - the directory has each segment's number of entries
- *   - each row's norm matches its weights, and each segment's total is the sum of its rows' sizes
+ *   - each row's norm matches its weights
+ *   - each dictionary has the terms and lengths of the lists, and the right totals, and a lookup
+ *     finds each of its entries
+ *   - with key columns, each row has one kind and one key
  *   - the pending pages are one ring, and the file has no pages of other kinds of index
  *   - the meta page has the blocks of the first and of the next pending row
  *   - no row is stored twice, unless rows were moved during the check
- *   - with heapallindexed, a hash of each row's terms, weights and size matches the table's value
+ *   - with heapallindexed, a hash of each row's key, terms, weights and size matches the table
  *
  * Locks: the share lock of one page at a time.
  */
@@ -18,8 +21,10 @@
 #include "admin/check.h"
 #include "common/hashfn.h"
 #include "inverted/inverted.h"
-#include "inverted/inverted_store.h"
+#include "inverted/inverted_totals.h"
+#include "inverted/inverted_walk.h"
 #include "type/bm25.h"
+#include "utils/memutils.h"
 
 /* Sums over the weights of a row. */
 typedef struct RowSums
@@ -28,27 +33,46 @@ typedef struct RowSums
 	uint32 frequency; /* for BM25: the sum of the terms' frequencies, */
 	uint16 shortest;  /* and the range of the lengths in their weights */
 	uint16 longest;
-	uint32 hash; /* of the terms and weights */
+	uint32 hash;  /* of the terms and weights */
+	TermTag kind; /* with key columns: of the list that has the row, */
+	uint32 key;   /* and the hash of its key */
 } RowSums;
 
-/* Adds a term. They have to come in ascending order. */
-static void
-add_term(RowSums *sums, int32 term, TermWeight weight)
+/* Returns a hash of a term that does not depend on its segment. */
+static uint32
+hash_term(const InvertedStore *store, Term term)
 {
+	return store->has_dictionary
+			   ? hash_bytes((const unsigned char *) term.text.data, term.text.length)
+			   : (uint32) term.number;
+}
+
+/* Adds a posting of a term with this hash and tag. The terms have to come in ascending order. */
+static void
+add_term(RowSums *sums, uint32 term, TermTag tag, TermWeight weight)
+{
+	sums->hash = murmurhash32(murmurhash32(sums->hash + term) + weight.bits);
+	if (tag != TAG_WORD)
+		return;
 	sums->square += (double) weight.value * weight.value;
 	sums->shortest = sums->frequency > 0 ? Min(sums->shortest, weight.length) : weight.length;
 	sums->longest = Max(sums->longest, weight.length);
 	sums->frequency += weight.frequency;
-	sums->hash = murmurhash32(murmurhash32(sums->hash + term) + weight.bits);
 }
 
 static RowSums
-sums_of(const RowTerms *row)
+sums_of(const InvertedStore *store, const InvertedRow *row)
 {
+	char buffer[TERM_MAX_SIZE];
 	RowSums sums = {0};
 
-	for (int i = 0; i < row->n; i++)
-		add_term(&sums, row->terms[i], row->weights[i]);
+	for (int i = 0; i < inverted_row_postings(store, row); i++)
+	{
+		TermWeight weight;
+		Term term = inverted_row_term(store, row, i, buffer, &weight);
+
+		add_term(&sums, hash_term(store, term), inverted_term_tag(store, term), weight);
+	}
 	return sums;
 }
 
@@ -86,36 +110,93 @@ note_row(InvertedWalk *walk, BlockNumber block, ItemPointerData stored, uint32 h
 static void
 check_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
 {
-	RowSums sums = sums_of(&cursor->row);
+	RowSums sums = sums_of(walk->store, &cursor->row);
+	TextSize size = cursor->row.terms.size;
 
 	inverted_pending_check_row(cursor);
 	if (walk->store->scoring == SCORING_BM25)
-		check_size(walk->store->reader.rel, cursor->address.block, cursor->row.size, sums);
-	note_row(walk, cursor->address.block, cursor->tid, hash_of(sums, cursor->row.size));
+		check_size(walk->store->reader.rel, cursor->address.block, size, sums);
+	note_row(walk, cursor->address.block, cursor->tid, hash_of(sums, size));
 }
 
-/* Reads a segment's postings into the sums of its rows. Returns false if it has been reused. */
-static bool
-check_postings(const InvertedSegment *segment, RowSums *sums)
+/* Checks that the rows of a cursor's postings have no other kind or key, and records these. */
+static void
+check_keys(const PostingCursor *cursor, RowSums *sums)
 {
-	PostingCursor cursor = {0};
+	const InvertedStore *store = cursor->segment->store;
+	TermTag tag = inverted_term_tag(store, cursor->term);
+	uint32 key = hash_bytes((const unsigned char *) cursor->term.text.data, store->key_size);
+
+	for (int k = 0; k < cursor->n; k++)
+	{
+		RowSums *row = &sums[cursor->rows[k]];
+
+		if (tag == TAG_WORD ? row->kind != TAG_VALUE || row->key != key : row->kind != 0)
+			page_corrupted(store->reader.rel, cursor->entries.reader.block,
+						   "Term %d has row %u, which has another kind or key.",
+						   cursor->term.number, cursor->rows[k]);
+		row->kind = tag == TAG_WORD ? TAG_VALUE : tag;
+		row->key = key;
+	}
+}
+
+/* Compares the rest of a dictionary, from the cursor on, with the totals that it should have. */
+static void
+check_totals(DictionaryCursor *entries, const TermTable *totals)
+{
+	Relation index = entries->reader.index;
+	int32 first = entries->term.number;
+	uint32 n = 0;
+
+	do
+	{
+		uint32 count;
+
+		if (n == inverted_table_count(totals) ||
+			bytes_compare(entries->term.text, inverted_table_get(totals, n, &count)) != 0)
+			page_corrupted(index, entries->reader.block, "Term %d is not the next total.",
+						   entries->term.number);
+		page_check_field(index, entries->reader.block, "total", entries->count, count, count);
+		page_check_field(index, entries->reader.block, "number of a term", entries->term.number,
+						 first + n, first + n);
+		n++;
+	} while (inverted_dictionary_next(entries));
+	if (!entries->is_reused && n < inverted_table_count(totals))
+		page_corrupted(index, entries->reader.block, "The dictionary ends before its totals.");
+}
+
+/*
+ * Reads a segment's postings into the sums of its rows, and into `totals` unless that is NULL.
+ * Returns false if a page has been reused.
+ */
+static bool
+check_postings(PostingCursor *cursor, RowSums *sums, Totals *totals)
+{
+	const InvertedSegment *segment = cursor->segment;
+	const InvertedStore *store = segment->store;
 	uint32 nentries = 0;
 
-	for (int32 last_term = -1; inverted_segment_next_postings(segment, &cursor);
-		 last_term = cursor.term)
+	for (int32 last_term = -1; inverted_postings_next(cursor); last_term = cursor->term.number)
 	{
-		nentries += cursor.n + (cursor.term != last_term);
-		for (int k = 0; k < cursor.n; k++)
-			add_term(&sums[cursor.rows[k]], cursor.term, cursor.weights[k]);
+		uint32 hash = hash_term(store, cursor->term);
+
+		nentries += cursor->n + (cursor->term.number != last_term);
+		if (store->key_size > 0)
+			check_keys(cursor, sums);
+		if (totals != NULL)
+			inverted_totals_add_postings(totals, cursor->term, cursor->rows, cursor->n);
+		for (int k = 0; k < cursor->n; k++)
+			add_term(&sums[cursor->rows[k]], hash, inverted_term_tag(store, cursor->term),
+					 cursor->weights[k]);
 	}
-	if (!cursor.is_reused)
-		page_check_field(segment->store->reader.rel, segment->ref.root, "nentries",
-						 segment->ref.nentries, nentries, nentries);
-	return !cursor.is_reused;
+	if (!cursor->is_reused)
+		page_check_field(store->reader.rel, segment->ref.root, "nentries", segment->ref.nentries,
+						 nentries, nentries);
+	return !cursor->is_reused;
 }
 
-/* Checks a row of a segment, and records it. Returns its size, which is zero except for BM25. */
-static TextSize
+/* Checks a row of a segment, and records it. */
+static void
 check_row(InvertedWalk *walk, const RowPage *rows, uint32 row, RowSums sums)
 {
 	Relation index = walk->store->reader.rel;
@@ -123,20 +204,36 @@ check_row(InvertedWalk *walk, const RowPage *rows, uint32 row, RowSums sums)
 	uint32 i = row - rows->first;
 	TextSize size = {0};
 
+	if (walk->store->key_size > 0 && sums.kind == 0)
+		page_corrupted(index, block, "Row %u has no key.", row);
 	if (walk->store->scoring == SCORING_BM25)
 	{
 		size = rows->norms[i].size;
 		check_size(index, block, size, sums);
 	}
 	if (rows->tids[i].ip_posid == ROW_REMOVED)
-		return size;
+		return;
 	if (walk->store->scoring == SCORING_COSINE && rows->norms[i].square != sums.square)
 		page_corrupted(index, block,
 					   "Row %u has the stored squared norm %.17g, but the squared norm of its "
 					   "weights is %.17g.",
 					   row, rows->norms[i].square, sums.square);
 	note_row(walk, block, rows->tids[i], hash_of(sums, size));
-	return size;
+}
+
+/* Adds a segment's rows to its totals. Returns false if a page has been reused. */
+static bool
+add_rows(const InvertedSegment *segment, Totals *totals, Page copy)
+{
+	for (RowPage rows = {0}; rows.end < segment->ref.nrows;)
+	{
+		if (!inverted_segment_copy_rows(segment, rows.end, &rows, copy))
+			return false;
+		for (uint32 i = 0; i < rows.end - rows.first; i++)
+			inverted_totals_add_row(totals,
+									segment->store->has_norms ? rows.norms[i] : (RowNorm){0});
+	}
+	return true;
 }
 
 /* InvertedWalk.visit_segment */
@@ -144,30 +241,28 @@ static bool
 check_segment(InvertedWalk *walk, const InvertedSegment *segment)
 {
 	IndexCheck *check = walk->arg;
+	MemoryContext cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "inverted check", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(cxt);
 	RowSums *sums = palloc0(segment->ref.nrows * sizeof(RowSums));
-	bool is_valid = check_postings(segment, sums);
-	TextSize total = {0};
+	Totals *totals = walk->store->has_dictionary ? inverted_totals_create(walk->store) : NULL;
+	PostingCursor cursor;
+	bool is_valid = inverted_segment_blocks(segment) != NIL &&
+					(totals == NULL || add_rows(segment, totals, check->page));
 
+	inverted_postings_begin(&cursor, segment);
+	is_valid = is_valid && check_postings(&cursor, sums, totals);
+	MemoryContextSwitchTo(old);
 	for (RowPage rows = {0}; is_valid && rows.end < segment->ref.nrows;)
 	{
 		is_valid = inverted_segment_copy_rows(segment, rows.end, &rows, check->page);
 		for (uint32 row = rows.first; is_valid && row < rows.end; row++)
-		{
-			TextSize size = check_row(walk, &rows, row, sums[row]);
-
-			total.length += size.length;
-			total.npositions += size.npositions;
-		}
+			check_row(walk, &rows, row, sums[row]);
 	}
-	pfree(sums);
-	if (is_valid && walk->store->scoring == SCORING_BM25)
-	{
-		page_check_field(check->index, segment->ref.root, "length", segment->total.length,
-						 total.length, total.length);
-		page_check_field(check->index, segment->ref.root, "npositions", segment->total.npositions,
-						 total.npositions, total.npositions);
-	}
-	return is_valid;
+	if (is_valid && totals != NULL)
+		check_totals(&cursor.entries, inverted_totals_finish(totals));
+	MemoryContextDelete(cxt);
+	return is_valid && !cursor.entries.is_reused;
 }
 
 /* Checks the kind and the header of each page. Returns the number of pending pages. */
@@ -206,8 +301,7 @@ check_ring(IndexCheck *check, BlockNumber least)
 		block = part_header(BufferGetPage(buffer))->next;
 		page_unlock(buffer);
 		CHECK_FOR_INTERRUPTS();
-		if (++n >= check->nblocks && n >= RelationGetNumberOfBlocks(check->index))
-			page_corrupted(check->index, block, "The ring of pending pages does not end.");
+		inverted_check_ring(check->index, block, ++n);
 	} while (block != FIRST_PENDING_BLOCK);
 	if (n < least)
 		page_corrupted(check->index, FIRST_PENDING_BLOCK,
@@ -243,15 +337,19 @@ remove_repeated_rows(IndexCheck *check, bool may_repeat)
 	check->nrows = n;
 }
 
-/* A RowVerifier. */
+/* A RowVerifier. `arg` is the InvertedStore. */
 static void
 verify_row(IndexCheck *check, IndexedRow *row, const IndexRow *values, const char *problem,
 		   void *arg)
 {
+	uint8 key[ORDERED_KEY_MAX_SIZE];
+	InvertedRow expected;
+
 	if (values == NULL)
 		page_corrupted(check->index, row->node, "Row (%u,%u) is indexed, but its vector is %s.",
 					   TID_FORMAT_ARGS(&row->tid), problem);
-	if (row->list != hash_of(sums_of(&values->vectors.terms), values->vectors.terms.size))
+	expected = inverted_row(arg, values, key);
+	if (row->list != hash_of(sums_of(arg, &expected), expected.terms.size))
 		page_corrupted(check->index, row->node,
 					   "The terms or weights of row (%u,%u) do not match the table.",
 					   TID_FORMAT_ARGS(&row->tid));
@@ -274,6 +372,6 @@ inverted_check(IndexCheck *check)
 	check_position(check, &store, store.meta.end);
 	remove_repeated_rows(check, walk.nattempts > 1);
 	if (check->heapallindexed)
-		check_table(check, verify_row, NULL);
+		check_table(check, verify_row, &store);
 	details_add_number(&check->details, "segments", walk.nsegments);
 }

@@ -6,19 +6,26 @@
  *   part        id                  count      data
  *   pending     number in stream    0          a piece of the stream of pending rows
  *   directory   generation          segments   a SegmentRef for each
- *   root        of the segment      pages      a PageRef for each row page, then each list page;
- *                                              then, for BM25, the sum of the rows' TextSizes
+ *   root        of the segment      pages      a PageRef for each row page, then each list page
  *   rows        of the segment      rows       except for the inner product, a RowNorm for each;
  *                                              then their TIDs
  *   lists       of the segment      terms      see ListPage
+ *   dictionary  of the segment      entries    see DictionaryPage
+ *
+ * List pages know a term by a number. In an index on a sparsevec without key columns, that is the
+ * dimension. In all other indexes, it is the term's rank in the segment's dictionary.
  */
 #ifndef HNSWC_INVERTED_FORMAT_H
 #define HNSWC_INVERTED_FORMAT_H
 
 #include "postgres.h"
 
+#include "index/column/ordered_key.h"
 #include "index/format.h"
 #include "type/terms.h"
+
+/* The version of the indexes that have dictionaries. The others have HNSWC_MIN_VERSION. */
+#define VERSION_DICTIONARY VERSION_VECTORLESS
 
 typedef enum PartKind
 {
@@ -27,6 +34,7 @@ typedef enum PartKind
 	PART_ROOT,
 	PART_ROWS,
 	PART_LISTS,
+	PART_DICTIONARY,
 } PartKind;
 
 typedef struct PartHeader
@@ -36,10 +44,15 @@ typedef struct PartHeader
 	uint16 count;
 	union
 	{
-		BlockNumber next; /* pending: next page of the ring; directory: next page, or 0 */
-		uint32 npostings; /* lists: number of postings on the page */
+		BlockNumber next;       /* pending: next page of the ring; directory: next page, or 0 */
+		BlockNumber dictionary; /* root: the top page of the segment's dictionary, or 0 */
+		uint32 npostings;       /* lists: number of postings on the page */
+		uint32 first_term;      /* dictionary: the number of a leaf's first term; else 0 */
 	};
 } PartHeader;
+
+/* The id of a pending page whose data VACUUM has zeroed. Other zeroed pages have the id 0. */
+#define ERASED_PENDING_ID PG_UINT64_MAX
 
 /* Bytes of a page after its PartHeader. */
 #define PART_SIZE (PAGE_STREAM_SIZE - sizeof(PartHeader))
@@ -56,14 +69,88 @@ typedef struct PendingPosition
 #define FIRST_PENDING_BLOCK 1
 
 /*
- * Begins a pending row, and never crosses a page's end. It is followed by the row's terms (int32),
- * its TermWeights and, for BM25, its TextSize.
+ * A term of a dictionary consists of a row's key (ordered_key.h), which is empty without key
+ * columns, and one of these bytes. The first three are also the kinds of rows. With key columns,
+ * each row is in the list of its kind, with a weight of zero bits.
+ */
+typedef enum TermTag
+{
+	TAG_VALUE = 1, /* rows that have a distance */
+	TAG_ZERO,      /* zero vectors under cosine */
+	TAG_NULL,
+	TAG_WORD, /* followed by a word, or by a dimension as 4 bytes, the most significant first */
+} TermTag;
+
+/*
+ * The last entries of a dictionary are totals, which have a count and no list. No key begins with
+ * either of these two bytes:
+ *
+ *   TOTALS_MARK, key, TotalKind   the sum over the rows that have this key and TAG_VALUE
+ *   all keys, TAG_WORD, word      for BM25 with key columns: the number of rows with the word
+ *
+ * "All keys" is a key that consists of ALL_KEYS_BYTE. It also has totals of the first form.
+ */
+#define TOTALS_MARK 0xFE
+#define ALL_KEYS_BYTE 0xFF
+
+typedef enum TotalKind
+{
+	TOTAL_ROWS,
+	TOTAL_LENGTH, /* this one and the next only for BM25; see TextSize */
+	TOTAL_POSITIONS,
+	TOTAL_KINDS,
+} TotalKind;
+
+#define TERM_MAX_SIZE (ORDERED_KEY_MAX_SIZE + 1 + WORD_MAX_SIZE)
+
+/*
+ * A dictionary is a B-tree that never changes. An entry of a leaf has a term and its number of
+ * postings. An entry of an inner page has the last term of a child, and the child's block.
+ *
+ * Entries are front-coded. The first byte has two lengths in its high and low four bits: of what is
+ * dropped from the end of the previous term, and of what is appended. A length of LONG_LENGTH or
+ * more follows as a varint instead. Then come the appended bytes, and the value as a varint. A
+ * varint has 7 bits in each byte, the lowest first, and the bit 0x80 in all bytes but the last.
+ *
+ * A run of RUN_ENTRIES entries begins as if the previous term were empty.
+ */
+typedef struct DictionaryPage
+{
+	uint16 level;                         /* 0 for a leaf */
+	uint16 size;                          /* bytes of the entries, which follow `starts` */
+	uint16 starts[FLEXIBLE_ARRAY_MEMBER]; /* for each run: the offset of its first entry */
+} DictionaryPage;
+
+#define RUN_ENTRIES 32
+#define LONG_LENGTH 15
+/* Limits of a dictionary. A page has room for three terms, and writers stay far below both. */
+#define DICTIONARY_MAX_LEVELS 12
+#define DICTIONARY_MAX_PAGES 65536
+
+/*
+ * Begins a pending row, and never crosses a page's end. Zero bytes are padding. It is followed by:
+ *
+ *   PendingSizes   if the index has dictionaries
+ *   int32          for each term: its dimension, or the length of its word
+ *   TermWeight     for each term
+ *   TextSize       for BM25
+ *   bytes          the key, the words, and zeros up to a multiple of 8 bytes
  */
 typedef struct PendingHeader
 {
 	ItemPointerData tid;
-	uint16 nterms;
+	union
+	{
+		uint16 nterms; /* without dictionaries */
+		uint16 kind;   /* with dictionaries: a TermTag */
+	};
 } PendingHeader;
+
+typedef struct PendingSizes
+{
+	uint32 nterms;
+	uint32 nbytes; /* of all words */
+} PendingSizes;
 
 /* Bytes of a pending row's term with its weight. */
 #define PENDING_ELEMENT_SIZE (sizeof(int32) + sizeof(TermWeight))
@@ -83,7 +170,7 @@ typedef struct SegmentRef
 {
 	uint64 id;
 	BlockNumber root;
-	uint32 npages;   /* including the root */
+	uint32 npages;   /* including the root and the dictionary */
 	uint32 nrows;    /* including those that have been removed since it was written */
 	uint32 nentries; /* number of postings, plus the number of distinct terms */
 } SegmentRef;
@@ -126,13 +213,13 @@ typedef union RowNorm
 #define ROWS_PER_PAGE(has_norms) ((uint32) (PART_SIZE / ROW_SIZE(has_norms)))
 
 /*
- * The limits of a segment. Its root addresses all its pages, and has room for a TextSize. A list
- * page may waste one entry, and repeat the last term of the page before.
+ * The limits of a segment. Its root addresses all its row pages and list pages. A list page may
+ * waste one entry, and repeat the last term of the page before.
  *
  * A lexeme has at most 256 positions, so the lengths of a segment's rows add up to less than 2^32.
  */
 #define SEGMENT_MAX_ROWS (PG_UINT16_MAX + 1)
-#define SEGMENT_MAX_PAGES ((int) ((PART_SIZE - sizeof(TextSize)) / sizeof(PageRef)))
+#define SEGMENT_MAX_PAGES ((int) (PART_SIZE / sizeof(PageRef)) - 1)
 #define SEGMENT_MAX_ENTRIES \
 	((SEGMENT_MAX_PAGES - SEGMENT_MAX_ROWS / ROWS_PER_PAGE(true) - 1) * (ENTRIES_PER_PAGE - 2))
 
@@ -147,9 +234,11 @@ StaticAssertDecl(sizeof(InvertedMeta) <= sizeof(((MetaPage *) NULL)->kind_fields
 					 offsetof(MetaPage, kind_fields) % sizeof(uint64) == 0,
 				 "InvertedMeta fits");
 StaticAssertDecl(sizeof(PartHeader) == 16 && sizeof(PendingHeader) == 8 &&
-					 sizeof(SegmentRef) == 24 && sizeof(TermWeight) == 4 && sizeof(RowNorm) == 8 &&
+					 sizeof(PendingSizes) == 8 && sizeof(SegmentRef) == 24 &&
+					 sizeof(TermWeight) == 4 && sizeof(RowNorm) == 8 &&
 					 PART_SIZE % sizeof(PendingHeader) == 0,
 				 "these sizes are part of the on-disk format");
+StaticAssertDecl(2 * (ROW_MAX_TERMS + 1) <= SEGMENT_MAX_ENTRIES, "any row fits in a segment");
 ASSERT_OFFSET(InvertedMeta, first, 8);
 ASSERT_OFFSET(InvertedMeta, end, 24);
 ASSERT_OFFSET(InvertedMeta, directory, 40);

@@ -39,14 +39,14 @@ inverted_flush(InvertedStore *store)
  * It polls, because a request in the lock's queue would cancel an autovacuum that holds the lock.
  */
 static bool
-append_or_wait(InvertedStore *store, const ItemPointerData *tid, const RowTerms *terms)
+append_or_wait(InvertedStore *store, const ItemPointerData *tid, const InvertedRow *row)
 {
-	for (int wait_ms = 1; !inverted_pending_append(store, tid, terms, BACKLOG_LIMIT);
+	for (int wait_ms = 1; !inverted_pending_append(store, tid, row, BACKLOG_LIMIT);
 		 wait_ms = Min(wait_ms + 1, MAX_WAIT_MS))
 	{
 		/* append first: other sessions could use up the room while this one merges */
 		if (locks_try_maintenance(store->reader.rel))
-			return inverted_pending_append(store, tid, terms, PG_UINT64_MAX);
+			return inverted_pending_append(store, tid, row, PG_UINT64_MAX);
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, wait_ms,
 						 PG_WAIT_EXTENSION);
 		ResetLatch(MyLatch);
@@ -58,11 +58,13 @@ append_or_wait(InvertedStore *store, const ItemPointerData *tid, const RowTerms 
 bool
 inverted_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row)
 {
-	const RowTerms *terms = &row->vectors.terms;
+	uint8 key[ORDERED_KEY_MAX_SIZE];
 	InvertedStore store;
+	InvertedRow stored;
 
 	inverted_store_init(&store, index, state);
-	if (append_or_wait(&store, &row->tid, terms) ||
+	stored = inverted_row(&store, row, key);
+	if (append_or_wait(&store, &row->tid, &stored) ||
 		(inverted_pending_size(&store) >= PENDING_LIMIT && locks_try_maintenance(index)))
 	{
 		inverted_flush(&store);

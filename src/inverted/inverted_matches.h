@@ -1,12 +1,12 @@
 /*
  * inverted_matches.h: counts or lists the rows of an inverted index that have the terms of a query.
  *
- * `keys` restricts both functions to the rows whose key is in the set, and they then read no
+ * `keys` restricts these functions to the rows whose key is in the set, and they then read no
  * posting of another key. It is NULL for an index without key columns. Their results include dead
  * and uncommitted rows until VACUUM has removed these. A row that another session moves to a new
  * segment meanwhile may be included twice.
  *
- * Both check no privileges, run no user code and can be canceled. The caller has opened the index,
+ * They check no privileges, run no user code and can be canceled. The caller has opened the index,
  * whose format has to be supported (index/version.h). They allocate in the current context.
  */
 #ifndef HNSWC_INVERTED_MATCHES_H
@@ -32,7 +32,8 @@ typedef struct WordStatistics
 } WordStatistics;
 
 /*
- * Adds the statistics of an index on a tsvector to *sum, whose array the caller has allocated. If
+ * Adds the statistics of an index to *sum, whose array the caller has allocated. An index on a
+ * sparsevec needs key columns and an empty query, and has only `nrows`. If
  * `keys` is NULL, they are those of the whole index, also if it has key columns.
  */
 extern void inverted_add_statistics(Relation index, const KeySet *keys, const QueryTerms *query,
@@ -47,5 +48,9 @@ typedef void (*TidVisitor)(void *arg, ItemPointerData *tids, int n);
  */
 extern void inverted_visit_matches(Relation index, const KeySet *keys, const QueryTerms *query,
 								   bool skips_killed, TidVisitor visit, void *arg);
+
+/* Visits the rows whose value is null, or else a zero vector under cosine. `keys` is not NULL. */
+extern void inverted_visit_vectorless(Relation index, const KeySet *keys, bool is_null,
+									  bool skips_killed, TidVisitor visit, void *arg);
 
 #endif /* HNSWC_INVERTED_MATCHES_H */

@@ -2,7 +2,7 @@
  * inverted_merge.c: chooses segments of similar size, and merges them.
  *
  * This is geometric partitioning (Lester, Moffat and Zobel, CIKM 2005) with a limit on the size. A
- * row is rewritten about once for each tier. A merge keeps one page of each source in memory.
+ * row is rewritten about once for each tier. A merge keeps two pages of each source in memory.
  */
 #include "postgres.h"
 
@@ -20,6 +20,9 @@
 /* Number of tiers. The last one has all segments that take only a few pages. */
 #define TIERS 4
 
+/* Number of pages at which a segment is at its limit. Only a dictionary can make it that large. */
+#define MOST_PAGES (2 * SEGMENT_MAX_PAGES)
+
 /* In MergeSource.numbers: the row has been removed. */
 #define NO_NUMBER (-1)
 
@@ -35,8 +38,9 @@ typedef struct MergeSource
 static double
 fullness(const SegmentRef *ref)
 {
-	return Max((double) ref->nrows / SEGMENT_MAX_ROWS,
-			   (double) ref->nentries / SEGMENT_MAX_ENTRIES);
+	return Max(
+		Max((double) ref->nrows / SEGMENT_MAX_ROWS, (double) ref->nentries / SEGMENT_MAX_ENTRIES),
+		(double) ref->npages / MOST_PAGES);
 }
 
 bool
@@ -100,7 +104,29 @@ open_source(MergeSource *source, InvertedStore *store, const SegmentRef *ref, Se
 				: inverted_writer_add_row(
 					  writer, tid, store->has_norms ? rows.norms[row - rows.first] : (RowNorm){0});
 	}
-	source->has_postings = inverted_segment_next_postings(&source->segment, &source->cursor);
+	inverted_postings_begin(&source->cursor, &source->segment);
+	source->has_postings = inverted_postings_next(&source->cursor);
+}
+
+/* Gives the source's present postings to the writer, except those of removed rows, and advances. */
+static void
+move_postings(MergeSource *source, SegmentWriter *writer)
+{
+	const PostingCursor *cursor = &source->cursor;
+	uint16 rows[ENTRIES_PER_PAGE];
+	TermWeight weights[ENTRIES_PER_PAGE];
+	int n = 0;
+
+	for (int k = 0; k < cursor->n; k++)
+	{
+		int32 number = source->numbers[cursor->rows[k]];
+
+		rows[n] = (uint16) number;
+		weights[n] = cursor->weights[k];
+		n += number != NO_NUMBER;
+	}
+	inverted_writer_add_postings(writer, cursor->term, rows, weights, n);
+	source->has_postings = inverted_postings_next(&source->cursor);
 }
 
 SegmentRef *
@@ -115,20 +141,16 @@ inverted_merge_segments(FreeSpace *space, uint64 id, const List *sources)
 	for (;;)
 	{
 		MergeSource *least = NULL;
-		const PostingCursor *cursor;
 
 		/* of equal terms take the first, whose rows have the lowest new numbers */
 		for (MergeSource *source = all; source < all + n; source++)
-			if (source->has_postings && (least == NULL || source->cursor.term < least->cursor.term))
+			if (source->has_postings &&
+				(least == NULL ||
+				 inverted_compare_terms(space->store, source->cursor.term, least->cursor.term) < 0))
 				least = source;
 		if (least == NULL)
 			break;
-		cursor = &least->cursor;
-		for (int k = 0; k < cursor->n; k++)
-			if (least->numbers[cursor->rows[k]] != NO_NUMBER)
-				inverted_writer_add_posting(writer, cursor->term, least->numbers[cursor->rows[k]],
-											cursor->weights[k]);
-		least->has_postings = inverted_segment_next_postings(&least->segment, &least->cursor);
+		move_postings(least, writer);
 	}
 	for (int i = 0; i < n; i++)
 		pfree(all[i].numbers);

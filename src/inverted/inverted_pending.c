@@ -11,26 +11,34 @@
 #include "postgres.h"
 
 #include "inverted/inverted_store.h"
+#include "miscadmin.h"
+#include "type/sparsevec.h"
 
-/* Returns the bytes of a pending row after its header. */
+/* Returns the bytes of a pending row after its header and its sizes. */
 static Size
-contents_size(const InvertedStore *store, int nterms)
+contents_size(const InvertedStore *store, PendingSizes sizes)
 {
-	return nterms * PENDING_ELEMENT_SIZE + (store->scoring == SCORING_BM25 ? sizeof(TextSize) : 0);
+	return sizes.nterms * PENDING_ELEMENT_SIZE +
+		   (store->scoring == SCORING_BM25 ? sizeof(TextSize) : 0) +
+		   TYPEALIGN(sizeof(PendingHeader), store->key_size + sizes.nbytes);
 }
 
 PendingCursor
 inverted_pending_begin(InvertedStore *store)
 {
-	return (PendingCursor){.store = store, .next = store->meta.first, .page = palloc(BLCKSZ)};
+	PendingCursor cursor = {.store = store, .next = store->meta.first, .page = palloc(BLCKSZ)};
+
+	initStringInfo(&cursor.contents);
+	initStringInfo(&cursor.words);
+	return cursor;
 }
 
 void
 inverted_pending_end(PendingCursor *cursor)
 {
 	pfree(cursor->page);
-	if (cursor->elements != NULL)
-		pfree(cursor->elements);
+	pfree(cursor->contents.data);
+	pfree(cursor->words.data);
 }
 
 /*
@@ -56,61 +64,128 @@ read_piece(PendingCursor *cursor, Size *size)
 	return part_data(cursor->page) + at;
 }
 
-/* Returns the next `size` bytes of the stream, or NULL if a page has been reused. */
+/*
+ * Returns the next `size` bytes of the stream, which belong to the row at cursor->address. They are
+ * valid until the next call. Returns NULL if a page has been reused.
+ */
 static const char *
-read_elements(PendingCursor *cursor, Size size)
+read_bytes(PendingCursor *cursor, Size size)
 {
-	for (Size done = 0, n; done < size; done += n)
-	{
-		const char *piece;
+	uint64 room = cursor->store->meta.end.offset - cursor->next.offset;
 
-		n = size - done;
-		piece = read_piece(cursor, &n);
+	page_check_field(cursor->store->reader.rel, cursor->address.block, "size of a row", size, 0,
+					 Min(room, PG_INT64_MAX));
+	resetStringInfo(&cursor->contents);
+	while (cursor->contents.len < size)
+	{
+		Size n = size - cursor->contents.len;
+		const char *piece = read_piece(cursor, &n);
+
 		if (piece == NULL || n == size)
 			return piece;
-		if (cursor->elements == NULL)
-			cursor->elements = palloc(contents_size(cursor->store, ROW_MAX_TERMS));
-		memcpy(cursor->elements + done, piece, n);
+		appendBinaryStringInfo(&cursor->contents, piece, (int) n);
 	}
-	return size > 0 ? cursor->elements : part_data(cursor->page);
+	return cursor->contents.data;
+}
+
+/* Reads the sizes of a row with this header. Returns false if a page has been reused. */
+static bool
+read_sizes(PendingCursor *cursor, PendingHeader header, PendingSizes *sizes)
+{
+	const InvertedStore *store = cursor->store;
+	BlockNumber block = cursor->address.block;
+	bool has_value = header.kind == TAG_VALUE;
+	const char *bytes;
+
+	if (!store->has_dictionary)
+	{
+		*sizes = (PendingSizes){.nterms = header.nterms};
+		page_check_field(store->reader.rel, block, "nterms", sizes->nterms, 0, SPARSEVEC_MAX_NNZ);
+		return true;
+	}
+	page_check_field(store->reader.rel, block, "kind", header.kind, TAG_VALUE,
+					 store->key_size > 0 ? TAG_NULL : TAG_VALUE);
+	if ((bytes = read_bytes(cursor, sizeof(PendingSizes))) == NULL)
+		return false;
+	*sizes = *(const PendingSizes *) bytes;
+	page_check_field(store->reader.rel, block, "nterms", sizes->nterms, 0,
+					 has_value ? ROW_MAX_TERMS : 0);
+	page_check_field(store->reader.rel, block, "nbytes", sizes->nbytes, 0,
+					 store->scoring == SCORING_BM25 ? ROW_MAX_BYTES : 0);
+	return true;
+}
+
+/* Returns the words of a row, which have these lengths and are stored at `text`. */
+static const ByteString *
+split_words(PendingCursor *cursor, PendingSizes sizes, const int32 *lengths, const char *text)
+{
+	Relation index = cursor->store->reader.rel;
+	ByteString *words;
+	int64 nbytes = 0;
+
+	enlargeStringInfo(&cursor->words, sizes.nterms * sizeof(ByteString));
+	words = (ByteString *) cursor->words.data;
+	for (uint32 i = 0; i < sizes.nterms; nbytes += lengths[i++])
+	{
+		page_check_field(index, cursor->address.block, "length of a word", lengths[i], 0,
+						 Min(sizes.nbytes - nbytes, WORD_MAX_SIZE));
+		words[i] = (ByteString){text + nbytes, lengths[i]};
+	}
+	page_check_field(index, cursor->address.block, "nbytes", sizes.nbytes, nbytes, nbytes);
+	return words;
+}
+
+/* Sets cursor->row to a row with these contents. */
+static void
+set_row(PendingCursor *cursor, PendingHeader header, PendingSizes sizes, const char *contents)
+{
+	const InvertedStore *store = cursor->store;
+	const int32 *numbers = (const int32 *) contents;
+	RowTerms terms = {.n = (int) sizes.nterms,
+					  .weights = (const TermWeight *) numbers + sizes.nterms};
+	const char *key = (const char *) (terms.weights + terms.n);
+
+	if (store->scoring == SCORING_BM25)
+	{
+		terms.size = *(const TextSize *) key;
+		key += sizeof(TextSize);
+		terms.words = split_words(cursor, sizes, numbers, key + store->key_size);
+	}
+	else
+		terms.indices = numbers;
+	cursor->tid = header.tid;
+	cursor->row = (InvertedRow){.kind = store->has_dictionary ? header.kind : TAG_VALUE,
+								.key = (const uint8 *) key,
+								.terms = terms};
 }
 
 bool
 inverted_pending_next(PendingCursor *cursor)
 {
-	uint64 end = cursor->store->meta.end.offset;
-
-	while (cursor->next.offset < end)
+	while (cursor->next.offset < cursor->store->meta.end.offset)
 	{
-		PendingPosition start = cursor->next;
-		Size size = sizeof(PendingHeader);
-		const PendingHeader *header = (const PendingHeader *) read_piece(cursor, &size);
-		const char *elements;
-		int64 room; /* bytes of the stream that are left for terms and weights */
-		int n;
+		const char *bytes;
+		PendingHeader header;
+		PendingSizes sizes;
 
-		if (header == NULL)
-			return false;
-		n = header->nterms;
-		cursor->tid = header->tid;
-		room = (int64) (end - cursor->next.offset - contents_size(cursor->store, 0));
-		page_check_field(cursor->store->reader.rel, start.block, "nterms", n, 0,
-						 Min(room / (int64) PENDING_ELEMENT_SIZE, ROW_MAX_TERMS));
-		elements = read_elements(cursor, contents_size(cursor->store, n));
-		if (elements == NULL)
-			return false;
-		if (cursor->tid.ip_posid == ROW_REMOVED)
-			continue;
-		cursor->address = (RowAddress){.id = start.offset / PART_SIZE,
-									   .block = start.block,
+		cursor->address = (RowAddress){.id = cursor->next.offset / PART_SIZE,
+									   .block = cursor->next.block,
 									   .part = PART_PENDING,
-									   .at = start.offset % PART_SIZE};
-		cursor->row = (RowTerms){.n = n,
-								 .terms = (const int32 *) elements,
-								 .weights = (const TermWeight *) elements + n};
-		if (cursor->store->scoring == SCORING_BM25)
-			cursor->row.size = *(const TextSize *) (cursor->row.weights + n);
-		return true;
+									   .at = cursor->next.offset % PART_SIZE};
+		if ((bytes = read_bytes(cursor, sizeof(header))) == NULL)
+			return false;
+		header = *(const PendingHeader *) bytes;
+		/* padding */
+		if (header.tid.ip_posid == ROW_REMOVED && header.nterms == 0)
+			continue;
+		if (!read_sizes(cursor, header, &sizes) ||
+			(bytes = read_bytes(cursor, contents_size(cursor->store, sizes))) == NULL)
+			return false;
+		if (header.tid.ip_posid != ROW_REMOVED)
+		{
+			set_row(cursor, header, sizes, bytes);
+			return true;
+		}
 	}
 	return false;
 }
@@ -119,13 +194,20 @@ void
 inverted_pending_check_row(const PendingCursor *cursor)
 {
 	const PageReader *reader = &cursor->store->reader;
-	const RowTerms *row = &cursor->row;
+	const RowTerms *row = &cursor->row.terms;
+	BlockNumber block = cursor->address.block;
 
+	if (cursor->store->key_size > 0)
+		page_check_field(reader->rel, block, "first byte", cursor->row.key[0], 0, TOTALS_MARK - 1);
 	for (int i = 0; i < row->n; i++)
 	{
-		page_check_field(reader->rel, cursor->address.block, "term", row->terms[i],
-						 i > 0 ? row->terms[i - 1] + 1 : 0, reader->state->params.spec.dims - 1);
-		inverted_check_weight(cursor->store, cursor->address.block, row->weights[i]);
+		if (row->words == NULL)
+			page_check_field(reader->rel, block, "term", row->indices[i],
+							 i > 0 ? row->indices[i - 1] + 1 : 0,
+							 reader->state->params.spec.dims - 1);
+		else if (i > 0 && bytes_compare(row->words[i - 1], row->words[i]) >= 0)
+			page_corrupted(reader->rel, block, "Term %d is not greater than the one before.", i);
+		inverted_check_weight(cursor->store, block, row->weights[i]);
 	}
 }
 
@@ -158,9 +240,11 @@ add_next_page(InvertedStore *store, PageEdit *edit, Buffer last)
 	return buffer;
 }
 
-/* Appends a row of `size` bytes to the stream. The buffer `meta` is locked exclusively. */
+/*
+ * Appends a row or padding of `size` bytes to the stream. The buffer `meta` is locked exclusively.
+ */
 static void
-append_row(InvertedStore *store, Buffer meta, const PendingHeader *row, Size size)
+append_row(InvertedStore *store, Buffer meta, const char *row, Size size)
 {
 	PendingPosition *end = &store->meta.end;
 	Buffer buffer =
@@ -178,7 +262,7 @@ append_row(InvertedStore *store, Buffer meta, const PendingHeader *row, Size siz
 		Buffer written = buffer;
 
 		edit_write(&edit, edit_page(&edit, buffer), part_data(BufferGetPage(buffer)) + at,
-				   (const char *) row + done, n);
+				   row + done, n);
 		done += n;
 		end->offset += n;
 		if (at + n == PART_SIZE)
@@ -194,27 +278,111 @@ append_row(InvertedStore *store, Buffer meta, const PendingHeader *row, Size siz
 	edit_free(&edit);
 }
 
+/* Returns a row as the stream has it, in the current context. */
+static StringInfoData
+write_row(const InvertedStore *store, const ItemPointerData *tid, const InvertedRow *row)
+{
+	const RowTerms *terms = &row->terms;
+	PendingHeader header = {.tid = *tid};
+	PendingSizes sizes = {.nterms = terms->n, .nbytes = inverted_word_bytes(terms)};
+	StringInfoData bytes;
+
+	initStringInfo(&bytes);
+	header.nterms = store->has_dictionary ? row->kind : terms->n;
+	appendBinaryStringInfo(&bytes, (const char *) &header, sizeof(header));
+	if (store->has_dictionary)
+		appendBinaryStringInfo(&bytes, (const char *) &sizes, sizeof(sizes));
+	for (int i = 0; i < terms->n; i++)
+	{
+		int32 number = terms->words != NULL ? terms->words[i].length : terms->indices[i];
+
+		appendBinaryStringInfo(&bytes, (const char *) &number, sizeof(number));
+	}
+	if (terms->n > 0)
+		appendBinaryStringInfo(&bytes, (const char *) terms->weights,
+							   terms->n * sizeof(TermWeight));
+	if (store->scoring == SCORING_BM25)
+		appendBinaryStringInfo(&bytes, (const char *) &terms->size, sizeof(TextSize));
+	appendBinaryStringInfo(&bytes, (const char *) row->key, store->key_size);
+	for (int i = 0; terms->words != NULL && i < terms->n; i++)
+		appendBinaryStringInfo(&bytes, terms->words[i].data, terms->words[i].length);
+	while (bytes.len % sizeof(PendingHeader) != 0)
+		appendStringInfoChar(&bytes, 0);
+	return bytes;
+}
+
 bool
-inverted_pending_append(InvertedStore *store, const ItemPointerData *tid, const RowTerms *row,
+inverted_pending_append(InvertedStore *store, const ItemPointerData *tid, const InvertedRow *row,
 						uint64 limit)
 {
-	Size size = sizeof(PendingHeader) + contents_size(store, row->n);
-	PendingHeader *header = palloc(size);
-	int32 *terms = (int32 *) (header + 1);
-	TermWeight *weights = (TermWeight *) (terms + row->n);
-	Buffer meta;
-	bool has_room;
+	StringInfoData bytes = write_row(store, tid, row);
+	Buffer meta = inverted_lock_meta(store, BUFFER_LOCK_EXCLUSIVE);
+	bool has_room = inverted_pending_size(store) < limit;
 
-	*header = (PendingHeader){.tid = *tid, .nterms = row->n};
-	memcpy(terms, row->terms, row->n * sizeof(int32));
-	memcpy(weights, row->weights, row->n * sizeof(TermWeight));
-	if (store->scoring == SCORING_BM25)
-		*(TextSize *) (weights + row->n) = row->size;
-	meta = inverted_lock_meta(store, BUFFER_LOCK_EXCLUSIVE);
-	has_room = inverted_pending_size(store) < limit;
 	if (has_room)
-		append_row(store, meta, header, size);
+		append_row(store, meta, bytes.data, bytes.len);
 	page_unlock(meta);
-	pfree(header);
+	pfree(bytes.data);
 	return has_room;
+}
+
+void
+inverted_pending_end_page(InvertedStore *store)
+{
+	char *zeros = palloc0(PART_SIZE);
+	Buffer meta = inverted_lock_meta(store, BUFFER_LOCK_EXCLUSIVE);
+	Size at = store->meta.end.offset % PART_SIZE;
+
+	if (at > 0)
+		append_row(store, meta, zeros, PART_SIZE - at);
+	page_unlock(meta);
+	pfree(zeros);
+}
+
+/* Zeroes what no reader needs of a page of the ring. Returns the ring's next page. */
+static BlockNumber
+erase_page(InvertedStore *store, BlockNumber block)
+{
+	Buffer meta = inverted_lock_meta(store, BUFFER_LOCK_SHARE);
+	Buffer buffer = reader_lock_page(&store->reader, block, PAGE_PENDING, BUFFER_LOCK_EXCLUSIVE);
+	PartHeader *header = part_header(BufferGetPage(buffer));
+	char *data = part_data(BufferGetPage(buffer));
+	BlockNumber next = header->next;
+	uint64 last = store->meta.end.offset / PART_SIZE;
+	bool is_used = header->id >= store->meta.first.offset / PART_SIZE && header->id <= last;
+	Size kept = !is_used ? 0 : header->id < last ? PART_SIZE : store->meta.end.offset % PART_SIZE;
+	PageEdit edit;
+
+	edit_init(&edit, &store->reader);
+	edit_page(&edit, buffer);
+	if (inverted_edit_zeros(&edit, data + kept, data + PART_SIZE))
+	{
+		/* a reader with an earlier meta page would take the zeros for padding, and miss rows */
+		if (!is_used)
+			edit_set(&edit, 0, &header->id, ERASED_PENDING_ID);
+		edit_commit(&edit);
+	}
+	edit_free(&edit);
+	page_unlock(buffer);
+	page_unlock(meta);
+	return next;
+}
+
+void
+inverted_pending_erase(InvertedStore *store)
+{
+	BlockNumber block = FIRST_PENDING_BLOCK;
+
+	for (BlockNumber n = 1; (block = erase_page(store, block)) != FIRST_PENDING_BLOCK; n++)
+	{
+		CHECK_FOR_INTERRUPTS();
+		inverted_check_ring(store->reader.rel, block, n);
+	}
+}
+
+void
+inverted_check_ring(Relation index, BlockNumber block, BlockNumber n)
+{
+	if (n >= RelationGetNumberOfBlocks(index))
+		page_corrupted(index, block, "The ring of pending pages does not end.");
 }

@@ -53,17 +53,28 @@ keep_block(Replacement *replacement, BlockNumber block, BlockNumber referrer)
 	space->blocks = bms_del_member(space->blocks, (int) block);
 }
 
-/* Removes the blocks of a segment from the free space. Reads its root. */
+/* Returns a new list of a segment's blocks. Reads its root and its dictionary's inner pages. */
+static List *
+segment_blocks(InvertedStore *store, const SegmentRef *ref)
+{
+	InvertedSegment segment;
+
+	inverted_segment_open(&segment, store, ref);
+	return inverted_segment_blocks(&segment);
+}
+
+/* Removes the blocks of a segment from the free space. */
 static void
 keep_segment(Replacement *replacement, const SegmentRef *ref)
 {
 	InvertedStore *store = replacement->space.store;
-	InvertedSegment segment;
+	List *blocks = segment_blocks(store, ref);
+	ListCell *cell;
 
-	inverted_segment_open(&segment, store, ref);
-	keep_block(replacement, ref->root, store->meta.directory);
-	for (int i = 0; i < segment.npages; i++)
-		keep_block(replacement, segment.pages[i].block, ref->root);
+	foreach (cell, blocks)
+		keep_block(replacement, lfirst_int(cell),
+				   foreach_current_index(cell) == 0 ? store->meta.directory : ref->root);
+	list_free(blocks);
 }
 
 /* Returns the number of the present full segments that already existed in a generation. */
@@ -121,6 +132,25 @@ skip_full_segments(Replacement *replacement)
 	};
 }
 
+/*
+ * Removes a full segment, which has just left the directory, from the cache that find_space() has
+ * filled. Otherwise VACUUM would read all roots again for each segment that it rewrites.
+ */
+static void
+forget_full_segment(InvertedStore *store, const SegmentRef *ref)
+{
+	IndexState *state = store->reader.state;
+	SpaceCache *cache = &((InvertedState *) state)->space;
+	List *blocks = segment_blocks(store, ref);
+	MemoryContext old = MemoryContextSwitchTo(state->cxt);
+	ListCell *cell;
+
+	foreach (cell, blocks)
+		cache->blocks = bms_add_member(cache->blocks, lfirst_int(cell));
+	cache->nfull--;
+	MemoryContextSwitchTo(old);
+}
+
 /* Finds the free pages: those that neither the directory nor one of its segments uses. */
 static FreeSpace *
 find_space(Replacement *replacement)
@@ -165,15 +195,17 @@ inverted_replace_pending(InvertedStore *store, uint64 least)
 	if (is_due)
 	{
 		double most = (double) inverted_pending_size(store) / PENDING_ELEMENT_SIZE;
-		RowBatch *batch =
-			inverted_batch_create(find_space(&replacement), replacement.id,
-								  Min(inverted_batch_memory(most, most), maintenance_memory()));
+		double nbytes =
+			store->has_dictionary ? most * (store->key_size + 2 * PENDING_ELEMENT_SIZE) : 0;
+		RowBatch *batch = inverted_batch_create(
+			find_space(&replacement), replacement.id,
+			Min(inverted_batch_memory(most, most, nbytes), maintenance_memory()));
 		PendingCursor cursor = inverted_pending_begin(store);
 		PendingPosition first = cursor.next;
 		bool has_row;
 
 		while ((has_row = inverted_pending_next(&cursor)) &&
-			   inverted_batch_has_room(batch, cursor.row.n))
+			   inverted_batch_has_room(batch, &cursor.row))
 		{
 			inverted_pending_check_row(&cursor);
 			inverted_batch_add(batch, cursor.tid, &cursor.row);
@@ -203,6 +235,22 @@ inverted_replace_segments(InvertedStore *store, uint64 id)
 			&replacement,
 			inverted_merge_segments(find_space(&replacement), replacement.id, sources), sources,
 			store->meta.first);
+	if (is_due && inverted_segment_is_full(linitial(sources)))
+		forget_full_segment(store, linitial(sources));
 	end_replacement(&replacement);
 	return is_due;
+}
+
+bool
+inverted_erase_free_pages(InvertedStore *store, int *last, int n)
+{
+	Replacement replacement = begin_replacement(store);
+	FreeSpace *space = find_space(&replacement);
+
+	space->last = *last;
+	while (n > 0 && inverted_page_erase(space))
+		n--;
+	*last = space->last;
+	end_replacement(&replacement);
+	return n == 0;
 }

@@ -12,9 +12,11 @@
 #include <math.h>
 
 #include "inverted/inverted.h"
+#include "inverted/inverted_matches.h"
 #include "inverted/inverted_search.h"
 #include "scan/executor_internals.h"
 #include "scan/strategy.h"
+#include "scan/table_rows.h"
 #include "utils/memutils.h"
 
 /* A step looks for this multiple of the rows that seem needed, because a further one costs more. */
@@ -47,6 +49,23 @@ typedef struct InvertedSource
 	TidSet *added;         /* rows that have been added to the scan's results */
 } InvertedSource;
 
+/* Returns the keys of a scan of an index with key columns, and counts their rows. */
+static const KeySet *
+start_keys(VectorScan *so)
+{
+	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
+	const KeySet *keys = key_set_create(&((InvertedState *) so->state)->keys, so->desc->keyData,
+										so->desc->numberOfKeys);
+	WordStatistics statistics = {0};
+
+	inverted_add_statistics(so->desc->indexRelation, keys, &(QueryTerms){0}, &statistics);
+	MemoryContextSwitchTo(old);
+	so->nrows = Max(statistics.nrows, 1);
+	so->is_empty = statistics.nrows == 0;
+	so->rechecks_keys = key_set_is_lossy(keys);
+	return keys;
+}
+
 static void
 inverted_start(VectorScan *so)
 {
@@ -56,7 +75,21 @@ inverted_start(VectorScan *so)
 	inverted->query = (InvertedQuery){.skips_killed = scan_skips_killed(so)};
 	if (so->query.given)
 		inverted->query.terms = so->query.terms;
+	if (inverted->store.key_size > 0)
+		inverted->query.keys = start_keys(so);
 	inverted->result.nhits = 0;
+}
+
+/* Adds a row to a set of the rows that a scan has found. Returns false if it has it already. */
+static bool
+note_row(VectorScan *so, TidSet *added, const ItemPointerData *tid)
+{
+	if (tidset_has(added, tid))
+		return false;
+	/* the set's memory grows with the greatest block number */
+	internals_check_row(so, tid);
+	tidset_add(added, tid);
+	return true;
 }
 
 /*
@@ -103,13 +136,9 @@ inverted_advance(CandidateSource *source, VectorScan *so)
 	{
 		const InvertedHit *hit = &result->hits[i];
 
-		if (tidset_has(inverted->added, &hit->tid))
-			continue;
-		/* the set's memory grows with the greatest block number */
-		internals_check_row(so, &hit->tid);
-		tidset_add(inverted->added, &hit->tid);
 		/* a result's node is its hit's position, counted from 1 */
-		results_add(&so->results, i + 1, hit->dist, &hit->tid, NODE_NONE);
+		if (note_row(so, inverted->added, &hit->tid))
+			results_add(&so->results, i + 1, hit->dist, &hit->tid, NODE_NONE);
 	}
 	query->except = inverted->added;
 	if (result->nhits == query->wanted)
@@ -126,6 +155,38 @@ inverted_advance(CandidateSource *source, VectorScan *so)
 	return true;
 }
 
+typedef struct VectorlessRows
+{
+	VectorScan *so;
+	bool is_null;
+	TidSet *added;
+} VectorlessRows;
+
+/* A TidVisitor. `arg` is a VectorlessRows. */
+static void
+add_vectorless_tids(void *arg, ItemPointerData *tids, int n)
+{
+	const VectorlessRows *rows = arg;
+
+	for (int i = 0; i < n; i++)
+		if (note_row(rows->so, rows->added, &tids[i]))
+			rows_add_vectorless(rows->so, (RowPlace){NODE_NONE}, &tids[i], rows->is_null);
+}
+
+static void
+inverted_add_vectorless(VectorScan *so)
+{
+	const InvertedSource *inverted = (const InvertedSource *) so->search;
+	VectorlessRows rows = {.so = so, .added = tidset_create(so->scan_cxt)};
+
+	for (int i = inverted->store.scoring == SCORING_COSINE ? 0 : 1; i < 2; i++)
+	{
+		rows.is_null = i == 1;
+		inverted_visit_vectorless(so->desc->indexRelation, inverted->query.keys, rows.is_null,
+								  inverted->query.skips_killed, add_vectorless_tids, &rows);
+	}
+}
+
 static void
 inverted_kill_row(VectorScan *so, RowPlace place, const DeadRow *row)
 {
@@ -135,24 +196,32 @@ inverted_kill_row(VectorScan *so, RowPlace place, const DeadRow *row)
 		inverted_kill(&inverted->store, inverted->result.hits[place.node - 1].address, row);
 }
 
-/* Returns the cost of a step in an index of `rows` rows, without the cost of its hits. */
+/*
+ * Returns the cost of a step in an index of `rows` rows, each of which has this mean number of the
+ * query's terms. The cost of its hits is not included.
+ */
 static double
-step_cost(double rows, int nterms)
+step_cost(double rows, double matches)
 {
-	return COST_OF_STEP + rows * nterms * TERM_FREQUENCY * COST_OF_POSTING;
+	return COST_OF_STEP + rows * matches * COST_OF_POSTING;
 }
 
 static double
 inverted_first_cost(const VectorScan *so, double wanted, double selectivity)
 {
-	return step_cost(so->nrows, ((const InvertedSource *) so->search)->query.terms.vector.n) +
+	int nterms = ((const InvertedSource *) so->search)->query.terms.vector.n;
+	/* a long query has many rare terms, and at worst it reads the whole index */
+	double row_terms = (double) so->state->cache.nblocks * ENTRIES_PER_PAGE /
+					   Max(state_estimate_rows(so->state), so->nrows);
+
+	return step_cost(so->nrows, Min(nterms * TERM_FREQUENCY, row_terms)) +
 		   Min(wanted / selectivity, so->nrows) * COST_OF_LOOKUP;
 }
 
 static double
 inverted_planned_cost(const ScanSettings *settings, double rows, double selectivity)
 {
-	return step_cost(rows, PLANNED_TERMS);
+	return step_cost(rows, PLANNED_TERMS * TERM_FREQUENCY);
 }
 
 static CandidateSource *
@@ -180,5 +249,6 @@ const ScanMethods inverted_scan_methods = {
 	.start = inverted_start,
 	.add_all = scan_add_tid_set,
 	.cost_of_all = scan_cost_of_tid_set,
+	.add_vectorless = inverted_add_vectorless,
 	.planned_cost = inverted_planned_cost,
 };

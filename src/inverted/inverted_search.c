@@ -3,8 +3,9 @@
  *
  * In each segment, the lists of the query's terms are added up in an accumulator for each row
  * (term-at-a-time; Turtle and Flood, Information Processing & Management 31, 1995, section 3).
- * The postings' scores are added in double and by ascending term, as sparse_ip() and bm25_score()
- * do, so the sums are equal.
+ * The postings' scores are added in double and in the order of the query's terms, as sparse_ip()
+ * and bm25_score() do, so the sums are equal. The frequencies of a prefix's words are first added
+ * up for each row.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -38,16 +39,27 @@ typedef struct Accumulators
 	uint16 touched[SEGMENT_MAX_ROWS / CLEAR_RATIO];
 } Accumulators;
 
+/* The weights of a prefix in the rows. All have zero bits, except those of the first n `rows`. */
+typedef struct PrefixWeights
+{
+	TermWeight of_row[SEGMENT_MAX_ROWS];
+	int n;
+	uint16 rows[SEGMENT_MAX_ROWS];
+} PrefixWeights;
+
 /* All searches of a process use these, but each only while it reads one segment. */
 static Accumulators *accumulators = NULL;
+static PrefixWeights *prefix_weights = NULL; /* NULL until a query has a prefix */
 
 typedef struct Search
 {
 	InvertedStore *store;
 	const InvertedQuery *query;
-	double square;         /* of the query's length */
-	double threshold;      /* only nearer rows count */
-	uint64 nfound;         /* rows that have been nearer than the threshold */
+	double square;    /* of the query's length */
+	double threshold; /* only nearer rows count */
+	uint64 nfound;    /* rows that have been nearer than the threshold */
+	/* For each row of the segment: it has one of the keys. NULL if no other row can be found. */
+	bool *is_eligible;
 	InvertedResult result; /* until the end its hits are a heap, with the farthest one first */
 } Search;
 
@@ -86,8 +98,7 @@ add_hit(Search *search, double dist, ItemPointerData stored, RowAddress address)
 	InvertedResult *result = &search->result;
 	InvertedHit hit = {.dist = dist, .number = search->nfound++, .address = address};
 
-	if (dist < query->from || stored.ip_posid == ROW_REMOVED ||
-		(query->skips_killed && (stored.ip_posid & ROW_KILLED)))
+	if (dist < query->from || !inverted_tid_is_wanted(stored, query->skips_killed))
 		return;
 	hit.tid = inverted_tid(search->store, address.block, stored);
 	if ((query->among != NULL && !tidset_has(query->among, &hit.tid)) ||
@@ -111,14 +122,18 @@ search_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
 {
 	Search *search = walk->arg;
 	const QueryTerms *query = &search->query->terms;
-	SparseView vector = row_terms_vector(&cursor->row);
-	double sum = search->store->scoring == SCORING_BM25 ? bm25_score(&cursor->row, query)
-														: sparse_ip(vector, query->vector);
-	double dist = inverted_neutral(search->store) - sum;
+	const RowTerms *row = &cursor->row.terms;
+	double sum;
+	double dist;
 
+	if (!inverted_row_is_among(&cursor->row, TAG_VALUE, search->query->keys))
+		return;
+	sum = search->store->scoring == SCORING_BM25 ? bm25_score(row, query)
+												 : sparse_ip(row_terms_vector(row), query->vector);
+	dist = inverted_neutral(search->store) - sum;
 	if (search->store->scoring == SCORING_COSINE && sum != 0)
-		dist = distance_cosine(sum, sparse_square(vector), search->square);
-	search->result.npostings += cursor->row.n;
+		dist = distance_cosine(sum, sparse_square(row_terms_vector(row)), search->square);
+	search->result.npostings += row->n;
 	if (dist < search->threshold)
 		add_hit(search, dist, cursor->tid, cursor->address);
 }
@@ -167,6 +182,49 @@ add_score(Accumulators *to, uint32 row, double score, double least)
 		to->groups[row / GROUP_ROWS] = 1;
 }
 
+/* Adds the postings of one of a prefix's words to its weights. */
+static void
+add_to_prefix(const uint16 *rows, const TermWeight *weights, int n)
+{
+	PrefixWeights *to = prefix_weights;
+
+	for (int k = 0; k < n; k++)
+	{
+		TermWeight *sum = &to->of_row[rows[k]];
+
+		/* a corrupted weight would leave the sum zero, and its row would be listed again */
+		if (unlikely(weights[k].frequency == 0))
+			continue;
+		if (sum->bits == 0)
+			to->rows[to->n++] = rows[k];
+		*sum = bm25_add_weight(*sum, weights[k]);
+	}
+}
+
+static void
+clear_prefix(void)
+{
+	if (prefix_weights == NULL)
+		prefix_weights = MemoryContextAllocZero(TopMemoryContext, sizeof(PrefixWeights));
+	while (prefix_weights->n > 0)
+		prefix_weights->of_row[prefix_weights->rows[--prefix_weights->n]].bits = 0;
+}
+
+/* Adds the scores of the prefix, which is the query's last term, to the accumulators. */
+static void
+add_prefix(Search *search)
+{
+	const QueryTerms *query = &search->query->terms;
+	const PrefixWeights *from = prefix_weights;
+	double weight = query->vector.values[query->vector.n - 1];
+	double least = least_sum(search);
+
+	touch_sums(from->rows, from->n);
+	for (const uint16 *row = from->rows; row < from->rows + from->n; row++)
+		add_score(accumulators, *row, bm25_term_score(query->factors, weight, from->of_row[*row]),
+				  least);
+}
+
 /* A ListVisitor that adds the postings to the accumulators. `arg` is the Search. */
 static void
 add_list(void *arg, int position, const uint16 *rows, const TermWeight *weights, int n)
@@ -177,6 +235,12 @@ add_list(void *arg, int position, const uint16 *rows, const TermWeight *weights,
 	Bm25Factors factors = search->query->terms.factors;
 	double least = least_sum(search);
 
+	search->result.npostings += n;
+	if (query_term_is_prefix(&search->query->terms, position))
+	{
+		add_to_prefix(rows, weights, n);
+		return;
+	}
 	touch_sums(rows, n);
 	if (search->store->scoring == SCORING_BM25)
 		for (int k = 0; k < n; k++)
@@ -184,6 +248,19 @@ add_list(void *arg, int position, const uint16 *rows, const TermWeight *weights,
 	else
 		for (int k = 0; k < n; k++)
 			add_score(to, rows[k], weight * weights[k].value, least);
+}
+
+/* A ListVisitor for the rows of the keys. `arg` is the Search. */
+static void
+add_eligible(void *arg, int position, const uint16 *rows, const TermWeight *weights, int n)
+{
+	Search *search = arg;
+
+	for (int k = 0; k < n; k++)
+	{
+		search->is_eligible[rows[k]] = true;
+		accumulators->groups[rows[k] / GROUP_ROWS] = 1;
+	}
 	search->result.npostings += n;
 }
 
@@ -191,9 +268,24 @@ add_list(void *arg, int position, const uint16 *rows, const TermWeight *weights,
 static bool
 add_lists(Search *search, const InvertedSegment *segment)
 {
+	const InvertedQuery *query = search->query;
+
 	clear_sums(TYPEALIGN(GROUP_ROWS, segment->ref.nrows));
-	memset(accumulators->groups, least_sum(search) < 0, pages_for(segment->ref.nrows, GROUP_ROWS));
-	return inverted_segment_visit_lists(segment, search->query->terms.vector, add_list, search);
+	memset(accumulators->groups, least_sum(search) < 0 && query->keys == NULL,
+		   pages_for(segment->ref.nrows, GROUP_ROWS));
+	if (search->is_eligible != NULL)
+	{
+		memset(search->is_eligible, false, segment->ref.nrows);
+		if (!inverted_visit_kind(segment, query->keys, TAG_VALUE, add_eligible, search))
+			return false;
+	}
+	if (query->terms.has_prefix)
+		clear_prefix();
+	if (!inverted_visit_terms(segment, query->keys, &query->terms, add_list, search))
+		return false;
+	if (query->terms.has_prefix)
+		add_prefix(search);
+	return true;
 }
 
 /*
@@ -226,7 +318,8 @@ add_rows(Search *search, const InvertedSegment *segment)
 		{
 			double dist = inverted_neutral(search->store) - sums[row];
 
-			if (likely(!(sums[row] > least)) || row >= segment->ref.nrows)
+			if (likely(!(sums[row] > least)) || row >= segment->ref.nrows ||
+				(search->is_eligible != NULL && !search->is_eligible[row]))
 				continue;
 			if (row >= rows.end)
 			{
@@ -268,7 +361,8 @@ inverted_search(InvertedStore *store, const InvertedQuery *query)
 {
 	Search search = {.store = store,
 					 .query = query,
-					 .square = sparse_square(query->terms.vector),
+					 .square =
+						 store->scoring == SCORING_COSINE ? sparse_square(query->terms.vector) : 0,
 					 .threshold = query->before};
 	InvertedWalk walk = {.store = store,
 						 .visit_row = search_pending_row,
@@ -281,6 +375,9 @@ inverted_search(InvertedStore *store, const InvertedQuery *query)
 		accumulators = MemoryContextAlloc(TopMemoryContext, sizeof(Accumulators));
 		accumulators->nclean = accumulators->ntouched = 0;
 	}
+	/* rows without a posting count, too, but only those of the keys */
+	if (query->keys != NULL && least_sum(&search) < 0)
+		search.is_eligible = palloc(SEGMENT_MAX_ROWS * sizeof(bool));
 	result->hits = palloc(query->wanted * sizeof(InvertedHit));
 	inverted_walk(&walk);
 	make_heap(result);

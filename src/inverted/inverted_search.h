@@ -6,7 +6,7 @@
 
 #include "postgres.h"
 
-#include "inverted/inverted_store.h"
+#include "inverted/inverted_walk.h"
 #include "scan/tidset.h"
 
 /* A row that a search has found. */
@@ -22,6 +22,7 @@ typedef struct InvertedHit
 typedef struct InvertedQuery
 {
 	QueryTerms terms;     /* if there are none, all rows have the distance inverted_neutral() */
+	const KeySet *keys;   /* only rows with these keys count; NULL without key columns */
 	int wanted;           /* maximum number of rows; at least 1 */
 	double from;          /* their distances are at least this, */
 	double before;        /* and less than this */

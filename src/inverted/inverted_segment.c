@@ -5,7 +5,7 @@
  */
 #include "postgres.h"
 
-#include "inverted/inverted_store.h"
+#include "inverted/inverted_segment.h"
 #include "miscadmin.h"
 #include "store/optimistic.h"
 
@@ -13,22 +13,36 @@ bool
 inverted_segment_open(InvertedSegment *segment, InvertedStore *store, const SegmentRef *ref)
 {
 	Buffer buffer = inverted_lock(store, ref->root, PART_ROOT, ref->id, BUFFER_LOCK_SHARE);
-	const PageRef *pages;
+	int npages = (int) ref->npages - 1; /* without the root */
+	PartHeader header;
 
 	if (!BufferIsValid(buffer))
 		return false;
+	header = *part_header(BufferGetPage(buffer));
 	segment->store = store;
 	segment->ref = *ref;
 	segment->nrow_pages = (int) pages_for(ref->nrows, ROWS_PER_PAGE(store->has_norms));
-	segment->npages = (int) ref->npages - 1;
-	page_check_field(store->reader.rel, ref->root, "count",
-					 part_header(BufferGetPage(buffer))->count, segment->npages, segment->npages);
-	pages = (const PageRef *) part_data(BufferGetPage(buffer));
-	memcpy(segment->pages, pages, segment->npages * sizeof(PageRef));
-	if (store->scoring == SCORING_BM25)
-		segment->total = *(const TextSize *) (pages + segment->npages);
+	segment->npages = header.count;
+	segment->dictionary = (Dictionary){
+		.store = store, .id = ref->id, .top = header.dictionary, .npages = npages - header.count};
+	page_check_field(store->reader.rel, ref->root, "count", header.count,
+					 store->has_dictionary ? segment->nrow_pages : npages,
+					 Min(npages - store->has_dictionary, SEGMENT_MAX_PAGES));
+	page_check_field(store->reader.rel, ref->root, "dictionary", header.dictionary,
+					 store->has_dictionary, store->has_dictionary ? MaxBlockNumber : 0);
+	memcpy(segment->pages, part_data(BufferGetPage(buffer)), segment->npages * sizeof(PageRef));
 	page_unlock(buffer);
 	return true;
+}
+
+List *
+inverted_segment_blocks(const InvertedSegment *segment)
+{
+	List *blocks = list_make1_int((int) segment->ref.root);
+
+	for (int i = 0; i < segment->npages; i++)
+		blocks = lappend_int(blocks, (int) segment->pages[i].block);
+	return inverted_dictionary_blocks(&segment->dictionary, &blocks) ? blocks : NIL;
 }
 
 /* Returns the block of the page that has the row with this number. */
@@ -122,110 +136,248 @@ list_page(const InvertedSegment *segment, int number, Page page)
 DEFINE_FIND(find_page, PageRef, .last_term)
 DEFINE_FIND(find_term, int32, )
 
-/* Asks the operating system for the pages that have the query's terms, if reads are slow. */
+/* Asks the operating system for the pages that have the terms, if reads are slow. */
 static void
-request_pages(const InvertedSegment *segment, SparseView query)
+request_pages(const InvertedSegment *segment, TermRanges ranges)
 {
 	PageReader *reader = &segment->store->reader;
-	int page = segment->nrow_pages;
+	int requested = -1; /* the page that was requested last */
 
-	for (int i = 0; i < query.n && page < segment->npages && reader_is_waiting(reader); i++)
+	for (int i = 0; i < ranges.n && reader_is_waiting(reader); i++)
 	{
-		int end = find_page(segment->pages, page, segment->npages - 1, query.indices[i] + 1) + 1;
-
-		for (page = find_page(segment->pages, page, end, query.indices[i]); page < end; page++)
-			reader_request(reader, segment->pages[page].block);
+		if (ranges.last[i] < ranges.first[i])
+			continue;
+		for (int page =
+				 find_page(segment->pages, segment->nrow_pages, segment->npages, ranges.first[i]);
+			 page < segment->npages; page++)
+		{
+			if (page != requested)
+				reader_request(reader, segment->pages[page].block);
+			requested = page;
+			if (segment->pages[page].last_term > ranges.last[i])
+				break;
+		}
 	}
 }
 
-bool
-inverted_segment_visit_lists(const InvertedSegment *segment, SparseView query, ListVisitor visit,
-							 void *arg)
+/* A position among the lists of a segment. */
+typedef struct ListReader
 {
-	int next = 0; /* the first of the query's terms that may be on further pages */
+	const InvertedSegment *segment;
+	int page;       /* position in segment->pages */
+	Buffer buffer;  /* that page, share-locked; or InvalidBuffer */
+	ListPage lists; /* of the locked page */
+	int at;         /* position in lists.terms */
+} ListReader;
 
-	request_pages(segment, query);
-	for (int page = segment->nrow_pages; next < query.n; page++)
+/* Unlocks the reader's page, and continues with another one. */
+static inline void
+move_reader(ListReader *reader, int page)
+{
+	if (BufferIsValid(reader->buffer))
+		page_unlock(reader->buffer);
+	reader->buffer = InvalidBuffer;
+	reader->page = page;
+}
+
+/* Locks the reader's page, unless it is locked. Returns false if it has been reused. */
+static inline bool
+lock_lists(ListReader *reader)
+{
+	const InvertedSegment *segment = reader->segment;
+
+	if (BufferIsValid(reader->buffer))
+		return true;
+	CHECK_FOR_INTERRUPTS();
+	reader->buffer = inverted_lock(segment->store, segment->pages[reader->page].block, PART_LISTS,
+								   segment->ref.id, BUFFER_LOCK_SHARE);
+	if (!BufferIsValid(reader->buffer))
+		return false;
+	reader->lists = list_page(segment, reader->page, BufferGetPage(reader->buffer));
+	reader->at = 0;
+	return true;
+}
+
+/* Visits the lists of the terms `first` to `last`, which are not before the reader's position. */
+static inline bool
+visit_range(ListReader *reader, int32 first, int32 last, ListVisitor visit, void *arg, int position)
+{
+	const InvertedSegment *segment = reader->segment;
+	const ListPage *lists = &reader->lists;
+
+	if (reader->page < segment->npages && segment->pages[reader->page].last_term < first)
+		move_reader(reader, find_page(segment->pages, reader->page, segment->npages, first));
+	/* the list of a page's last term may continue on the next page */
+	for (; reader->page < segment->npages; move_reader(reader, reader->page + 1))
 	{
-		const PageRef *ref;
-		ListPage lists;
-		Buffer buffer;
+		int i;
 
-		CHECK_FOR_INTERRUPTS();
-		page = find_page(segment->pages, page, segment->npages, query.indices[next]);
-		if (page == segment->npages)
-			break;
-		ref = &segment->pages[page];
-		buffer = inverted_lock(segment->store, ref->block, PART_LISTS, segment->ref.id,
-							   BUFFER_LOCK_SHARE);
-		if (!BufferIsValid(buffer))
+		if (!lock_lists(reader))
 			return false;
-		lists = list_page(segment, page, BufferGetPage(buffer));
-		for (int i = 0; next < query.n && query.indices[next] <= ref->last_term; next++)
+		for (i = find_term(lists->terms, reader->at, lists->nterms - 1, first);
+			 i < lists->nterms && lists->terms[i] <= last; i++)
 		{
-			i = find_term(lists.terms, i, lists.nterms - 1, query.indices[next]);
-			if (lists.terms[i] == query.indices[next])
-			{
-				int start = i > 0 ? lists.ends[i - 1] : 0;
+			int start = i > 0 ? lists->ends[i - 1] : 0;
 
-				page_check_field(segment->store->reader.rel, ref->block, "end", lists.ends[i],
-								 start + 1, lists.npostings);
-				visit(arg, next, lists.rows + start, lists.weights + start, lists.ends[i] - start);
-			}
-			/* the list of the page's last term may continue on the next page */
-			if (query.indices[next] == ref->last_term)
-				break;
+			page_check_field(segment->store->reader.rel, segment->pages[reader->page].block, "end",
+							 lists->ends[i], start + 1, lists->npostings);
+			visit(arg, position, lists->rows + start, lists->weights + start,
+				  lists->ends[i] - start);
 		}
-		page_unlock(buffer);
+		reader->at = i;
+		if (i < lists->nterms)
+			break;
 	}
 	return true;
 }
 
 bool
-inverted_segment_next_postings(const InvertedSegment *segment, PostingCursor *cursor)
+inverted_segment_visit_lists(const InvertedSegment *segment, TermRanges ranges, ListVisitor visit,
+							 void *arg)
 {
-	Relation index = segment->store->reader.rel;
+	ListReader reader = {.segment = segment, .page = segment->nrow_pages};
+	int32 passed = -1; /* the reader is after this term */
+
+	request_pages(segment, ranges);
+	for (int i = 0; i < ranges.n; i++)
+	{
+		if (ranges.last[i] < ranges.first[i])
+			continue;
+		if (ranges.first[i] <= passed)
+			move_reader(&reader, segment->nrow_pages);
+		passed = ranges.last[i];
+		if (!visit_range(&reader, ranges.first[i], ranges.last[i], visit, arg, i))
+			return false;
+	}
+	move_reader(&reader, segment->npages);
+	return true;
+}
+
+void
+inverted_postings_begin(PostingCursor *cursor, const InvertedSegment *segment)
+{
+	memset(cursor, 0, offsetof(PostingCursor, entries));
+	cursor->segment = segment;
+	cursor->term.number = -1;
+	inverted_dictionary_begin(&cursor->entries, &segment->dictionary, cursor->leaf.data);
+}
+
+/*
+ * Checks the count of the cursor's term, and advances to the dictionary's next entry. There always
+ * is one, because totals follow the terms. Returns false if a page has been reused.
+ */
+static bool
+next_entry(PostingCursor *cursor)
+{
+	DictionaryCursor *entries = &cursor->entries;
+	Relation index = cursor->segment->store->reader.rel;
+
+	if (cursor->nread > 0)
+		page_check_field(index, entries->reader.block, "number of postings", entries->count,
+						 cursor->nread, cursor->nread);
+	cursor->nread = 0;
+	if (!inverted_dictionary_next(entries) && !entries->is_reused)
+		page_corrupted(index, entries->reader.block, "The dictionary ends before its totals.");
+	cursor->is_reused = entries->is_reused;
+	if (cursor->is_reused)
+		return false;
+	page_check_field(index, entries->reader.block, "number of a term", entries->term.number,
+					 cursor->term.number + 1, cursor->term.number + 1);
+	return true;
+}
+
+/* Makes the term with this number that of the cursor. Returns false if a page has been reused. */
+static bool
+begin_term(PostingCursor *cursor, BlockNumber block, int32 number)
+{
+	const InvertedStore *store = cursor->segment->store;
+	int32 least = cursor->term.number + 1;
+
+	page_check_field(store->reader.rel, block, "term", number, least,
+					 store->has_dictionary ? least : store->reader.state->params.spec.dims - 1);
+	if (store->has_dictionary)
+	{
+		if (!next_entry(cursor))
+			return false;
+		cursor->term.text = cursor->entries.term.text;
+		inverted_check_term(store, cursor->entries.reader.block, cursor->term.text);
+	}
+	cursor->term.number = number;
+	return true;
+}
+
+/* Copies the next list page. Returns false at the end. */
+static bool
+next_list_page(PostingCursor *cursor)
+{
+	const InvertedSegment *segment = cursor->segment;
+	int number = segment->nrow_pages + cursor->npages;
+
+	if (number == segment->npages)
+	{
+		if (segment->store->has_dictionary && next_entry(cursor) &&
+			!inverted_is_total(cursor->entries.term.text))
+			page_corrupted(segment->store->reader.rel, cursor->entries.reader.block,
+						   "Term %d has no list.", cursor->entries.term.number);
+		return false;
+	}
+	cursor->is_reused = !inverted_copy(segment->store, segment->pages[number].block, PART_LISTS,
+									   segment->ref.id, cursor->page.data);
+	if (cursor->is_reused)
+		return false;
+	cursor->lists = list_page(segment, number, cursor->page.data);
+	cursor->npages++;
+	cursor->next_term = 0;
+	return true;
+}
+
+/* Checks the postings that were read last. They have to follow the row `last_row`. */
+static void
+check_postings(const PostingCursor *cursor, BlockNumber block, int last_row)
+{
+	const InvertedStore *store = cursor->segment->store;
+	bool has_weights = inverted_term_tag(store, cursor->term) == TAG_WORD;
+
+	for (int k = 0; k < cursor->n; last_row = cursor->rows[k++])
+	{
+		page_check_field(store->reader.rel, block, "row", cursor->rows[k], last_row + 1,
+						 cursor->segment->ref.nrows - 1);
+		if (has_weights)
+			inverted_check_weight(store, block, cursor->weights[k]);
+		else
+			page_check_field(store->reader.rel, block, "weight", cursor->weights[k].bits, 0, 0);
+	}
+}
+
+bool
+inverted_postings_next(PostingCursor *cursor)
+{
+	const InvertedSegment *segment = cursor->segment;
 	const ListPage *lists = &cursor->lists;
-	int64 last_term = cursor->n > 0 ? cursor->term : -1;
 	int last_row = cursor->n > 0 ? cursor->rows[cursor->n - 1] : -1;
 	BlockNumber block;
 	int i;
 	int start;
 
-	if (cursor->next_term == lists->nterms)
-	{
-		int number = segment->nrow_pages + cursor->npages;
-
-		if (number == segment->npages)
-			return false;
-		cursor->is_reused = !inverted_copy(segment->store, segment->pages[number].block, PART_LISTS,
-										   segment->ref.id, cursor->page.data);
-		if (cursor->is_reused)
-			return false;
-		cursor->lists = list_page(segment, number, cursor->page.data);
-		cursor->npages++;
-		cursor->next_term = 0;
-	}
+	if (cursor->next_term == lists->nterms && !next_list_page(cursor))
+		return false;
 	block = segment->pages[segment->nrow_pages + cursor->npages - 1].block;
 	i = cursor->next_term++;
 	start = i > 0 ? lists->ends[i - 1] : 0;
 	/* only the first list of a page can continue the previous one */
-	page_check_field(index, block, "term", lists->terms[i], Max(last_term + (i > 0), 0),
-					 segment->store->reader.state->params.spec.dims - 1);
-	page_check_field(index, block, "end", lists->ends[i],
+	if (i > 0 || cursor->n == 0 || lists->terms[i] != cursor->term.number)
+	{
+		if (!begin_term(cursor, block, lists->terms[i]))
+			return false;
+		last_row = -1;
+	}
+	page_check_field(segment->store->reader.rel, block, "end", lists->ends[i],
 					 i < lists->nterms - 1 ? start + 1 : Max(start + 1, lists->npostings),
 					 lists->npostings);
-	if (lists->terms[i] != last_term)
-		last_row = -1;
-	cursor->term = lists->terms[i];
 	cursor->n = lists->ends[i] - start;
+	cursor->nread += cursor->n;
 	cursor->rows = lists->rows + start;
 	cursor->weights = lists->weights + start;
-	for (int k = 0; k < cursor->n; last_row = cursor->rows[k++])
-	{
-		page_check_field(index, block, "row", cursor->rows[k], last_row + 1,
-						 segment->ref.nrows - 1);
-		inverted_check_weight(segment->store, block, cursor->weights[k]);
-	}
+	check_postings(cursor, block, last_row);
 	return true;
 }

@@ -9,13 +9,19 @@
 
 #include "admin/admin.h"
 #include "inverted/inverted.h"
+#include "inverted/inverted_walk.h"
 #include "inverted/inverted_write.h"
+#include "type/sparsevec.h"
 
 /*
  * The distinct terms among n postings of a text are about VOCABULARY_FACTOR * sqrt(n) (Heaps,
  * "Information Retrieval", 1978). The factor fits the sentences of `bench/run sparse`.
  */
 #define VOCABULARY_FACTOR 60
+
+/* Bytes of such a term: in memory, and in a dictionary. */
+#define WORD_BYTES 9
+#define DICTIONARY_ENTRY_BYTES 6
 
 /* If the TIDs take more pages, they are only read for an exact count. */
 #define MAX_COUNTED_PAGES 1000
@@ -63,11 +69,13 @@ inverted_estimate(const IndexParams *params, double rows, IndexEstimate *estimat
 	double nsegments;
 	double segment_rows;
 	double entries;
+	double nterms;
+	double nwords; /* in a dictionary */
 
-	if (elements > ROW_MAX_TERMS)
+	if (elements > SPARSEVEC_MAX_NNZ)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("dims must be from 1 to %d, not %d", ROW_MAX_TERMS, params->spec.dims),
+				 errmsg("dims must be from 1 to %d, not %d", SPARSEVEC_MAX_NNZ, params->spec.dims),
 				 errhint("For an inverted index, pass the average number of nonzero elements "
 						 "or distinct lexemes per row.")));
 	nsegments = ceil(
@@ -75,12 +83,15 @@ inverted_estimate(const IndexParams *params, double rows, IndexEstimate *estimat
 										 (entries_for(SEGMENT_MAX_ENTRIES) / SEGMENT_MAX_ENTRIES)));
 	segment_rows = rows / Max(nsegments, 1);
 	entries = entries_for(segment_rows * elements);
+	nterms = entries - segment_rows * elements;
+	nwords = inverted_has_dictionary(params) ? nterms : 0;
 	estimate->pages = estimate->memory_pages =
 		FIRST_PENDING_BLOCK + 1 + ceil(nsegments / SEGMENTS_PER_PAGE) +
 		nsegments * (1 + ceil(segment_rows / ROWS_PER_PAGE(has_norms)) +
-					 ceil(entries / (ENTRIES_PER_PAGE - 1)));
+					 ceil(entries / (ENTRIES_PER_PAGE - 1)) +
+					 ceil(nwords * DICTIONARY_ENTRY_BYTES / PART_SIZE));
 	estimate->build_bytes =
-		inverted_batch_memory(segment_rows * elements, entries - segment_rows * elements);
+		inverted_batch_memory(segment_rows * elements, nterms, nwords * WORD_BYTES);
 	details_add_number(&estimate->details, "segments", nsegments);
 }
 
@@ -95,16 +106,21 @@ static bool
 prewarm_segment(InvertedWalk *walk, const InvertedSegment *segment)
 {
 	Prewarm *prewarm = walk->arg;
-	int n = prewarm->what == PREWARM_UPPER ? 0 : segment->npages;
+	PageReader *reader = &walk->store->reader;
+	List *blocks = prewarm->what == PREWARM_UPPER ? list_make1_int((int) segment->ref.root)
+												  : inverted_segment_blocks(segment);
+	ListCell *cell;
 
-	for (int i = 0; i < n; i++)
+	if (blocks == NIL)
+		return false;
+	for_each_from(cell, blocks, 1)
 	{
 		CHECK_FOR_INTERRUPTS();
-		reader_unpin(&walk->store->reader,
-					 reader_pin(&walk->store->reader, segment->pages[i].block, PAGE_IMMUTABLE));
+		reader_unpin(reader, reader_pin(reader, lfirst_int(cell), PAGE_IMMUTABLE));
 	}
-	prewarm_with_priority(walk->store->reader.rel, segment->ref.root);
-	prewarm->npages += 1 + n;
+	prewarm_with_priority(reader->rel, segment->ref.root);
+	prewarm->npages += list_length(blocks);
+	list_free(blocks);
 	return true;
 }
 

@@ -16,12 +16,21 @@ inverted_scoring(const IndexParams *params)
 	return params->spec.metric == METRIC_COSINE ? SCORING_COSINE : SCORING_PRODUCT;
 }
 
+bool
+inverted_has_dictionary(const IndexParams *params)
+{
+	return params->spec.type == ELEMENT_TSVECTOR || params->nkeys > 0;
+}
+
 void
 inverted_store_init(InvertedStore *store, Relation index, IndexState *state)
 {
 	Scoring scoring = inverted_scoring(&state->params);
 
-	*store = (InvertedStore){.scoring = scoring, .has_norms = scoring != SCORING_PRODUCT};
+	*store = (InvertedStore){.scoring = scoring,
+							 .has_norms = scoring != SCORING_PRODUCT,
+							 .has_dictionary = inverted_has_dictionary(&state->params),
+							 .key_size = ((InvertedState *) state)->keys.size};
 	reader_init(&store->reader, index, state);
 }
 
@@ -121,7 +130,8 @@ inverted_read_directory(InvertedStore *store, BlockNumber block, uint64 id, List
 			page_check_field(index, block, "nentries", ref->nentries, 0, SEGMENT_MAX_ENTRIES);
 			page_check_field(index, block, "npages", ref->npages,
 							 1 + pages_for(ref->nrows, ROWS_PER_PAGE(store->has_norms)),
-							 1 + SEGMENT_MAX_PAGES);
+							 1 + SEGMENT_MAX_PAGES +
+								 (store->has_dictionary ? DICTIONARY_MAX_PAGES : 0));
 			last_id = ref->id;
 			*segments = lappend(*segments, ref);
 		}
@@ -178,4 +188,18 @@ inverted_remove_rows(InvertedStore *store, const RowAddress *rows, int n)
 	edit_commit(&edit);
 	edit_free(&edit);
 	page_unlock(buffer);
+}
+
+bool
+inverted_edit_zeros(PageEdit *edit, char *from, char *end)
+{
+	static const PGAlignedBlock zeros;
+
+	if (memcmp(from, zeros.data, end - from) == 0)
+		return false;
+	/* zeros at the end need no WAL */
+	while (end[-1] == 0)
+		end--;
+	edit_write(edit, 0, from, zeros.data, end - from);
+	return true;
 }

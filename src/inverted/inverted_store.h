@@ -17,8 +17,10 @@
 #include <math.h>
 
 #include "distance/sparse.h"
+#include "index/column/index_row.h"
 #include "index/state.h"
 #include "inverted/inverted_format.h"
+#include "lib/stringinfo.h"
 #include "nodes/bitmapset.h"
 #include "nodes/pg_list.h"
 
@@ -37,7 +39,8 @@ typedef struct SpaceCache
 /* An opened inverted index. */
 typedef struct InvertedState
 {
-	IndexState base;  /* first: IndexState is cast to InvertedState */
+	IndexState base; /* first: IndexState is cast to InvertedState */
+	OrderedColumns keys;
 	SpaceCache space; /* belongs to inverted_replace.c */
 } InvertedState;
 
@@ -54,7 +57,9 @@ typedef struct InvertedStore
 {
 	PageReader reader;
 	Scoring scoring;
-	bool has_norms;    /* row pages have a RowNorm for each row */
+	bool has_norms; /* row pages have a RowNorm for each row */
+	bool has_dictionary;
+	int key_size;      /* bytes; 0 without key columns */
 	InvertedMeta meta; /* as it was last read */
 } InvertedStore;
 
@@ -67,10 +72,80 @@ typedef struct RowAddress
 	uint16 at;   /* offset in part_data() */
 } RowAddress;
 
+/* A row, as an index stores it. */
+typedef struct InvertedRow
+{
+	TermTag kind;     /* without key columns always TAG_VALUE */
+	const uint8 *key; /* InvertedStore.key_size bytes */
+	RowTerms terms;   /* zeros unless the kind is TAG_VALUE */
+} InvertedRow;
+
+/* A term of a segment. */
+typedef struct Term
+{
+	int32 number;    /* on the segment's list pages */
+	ByteString text; /* in its dictionary, if the index has dictionaries */
+} Term;
+
+/* inverted_term.c */
+
+/* Returns a row of the table. Writes its key to `key`, which has ORDERED_KEY_MAX_SIZE bytes. */
+extern InvertedRow inverted_row(const InvertedStore *store, const IndexRow *row, uint8 *key);
+/* Returns the total bytes of a row's words. */
+extern Size inverted_word_bytes(const RowTerms *row);
+/*
+ * Returns the term of a row's i-th posting, and sets *weight. The terms ascend. The text is written
+ * to `buffer`, which has TERM_MAX_SIZE bytes. If there is a text, the number is not set.
+ */
+extern Term inverted_row_term(const InvertedStore *store, const InvertedRow *row, int i,
+							  char *buffer, TermWeight *weight);
+/*
+ * Returns the text of a query's term under the key that `buffer` begins with, and writes the rest
+ * of it there. The result is empty if no row can have the term, because it is too long.
+ */
+extern ByteString inverted_query_term(const InvertedStore *store, const QueryTerms *query,
+									  int position, char *buffer);
+/* Returns the text of a total, which it writes to `buffer`. */
+extern ByteString inverted_total_term(const InvertedStore *store, const char *key, TotalKind kind,
+									  char *buffer);
+/* Raises an error unless a list may have a term with this text. */
+extern void inverted_check_term(const InvertedStore *store, BlockNumber block, ByteString text);
+
+/* Returns the number of a row's postings. */
+static inline int
+inverted_row_postings(const InvertedStore *store, const InvertedRow *row)
+{
+	return row->terms.n + (store->key_size > 0);
+}
+
+/* Returns the tag of a list's term. Dimensions count as words. */
+static inline TermTag
+inverted_term_tag(const InvertedStore *store, Term term)
+{
+	return store->has_dictionary ? (uint8) term.text.data[store->key_size] : TAG_WORD;
+}
+
+/* Compares two terms like memcmp(). They may belong to different segments. */
+static inline int
+inverted_compare_terms(const InvertedStore *store, Term a, Term b)
+{
+	return store->has_dictionary ? bytes_compare(a.text, b.text)
+								 : (a.number > b.number) - (a.number < b.number);
+}
+
+/* Returns true if an entry of a dictionary, whose text is never empty, is a total. */
+static inline bool
+inverted_is_total(ByteString text)
+{
+	return (uint8) text.data[0] >= TOTALS_MARK;
+}
+
 /* inverted_store.c */
 
 /* Returns the scoring of an index with these parameters. */
 extern Scoring inverted_scoring(const IndexParams *params);
+/* Returns true if the segments of an index with these parameters have dictionaries. */
+extern bool inverted_has_dictionary(const IndexParams *params);
 /* Initializes a store for an opened index. Does not read the meta page. */
 extern void inverted_store_init(InvertedStore *store, Relation index, IndexState *state);
 /* Sets store->meta. */
@@ -97,6 +172,21 @@ extern void inverted_kill(InvertedStore *store, RowAddress address, const DeadRo
 /* Removes n rows of one page, in one WAL record. Does nothing if the page has been reused. */
 extern void inverted_remove_rows(InvertedStore *store, const RowAddress *rows, int n);
 
+/*
+ * Adds to an edit that the bytes from `from` up to `end` of its first page become zeros. Returns
+ * false if they are zeros already.
+ */
+extern bool inverted_edit_zeros(PageEdit *edit, char *from, char *end);
+
+/*
+ * Returns false if the row with this stored TID has been removed, or is killed and to be skipped.
+ */
+static inline bool
+inverted_tid_is_wanted(ItemPointerData stored, bool skips_killed)
+{
+	return stored.ip_posid != ROW_REMOVED && !(skips_killed && (stored.ip_posid & ROW_KILLED));
+}
+
 /* Raises an error if a weight on a page is impossible. */
 static inline void
 inverted_check_weight(const InvertedStore *store, BlockNumber block, TermWeight weight)
@@ -119,11 +209,13 @@ typedef struct PendingCursor
 	/* The row that was read last. */
 	RowAddress address;
 	ItemPointerData tid; /* as it is stored */
-	RowTerms row;
+	InvertedRow row;
 
 	BlockNumber copied; /* the block that is in `page`, or 0 */
 	Page page;
-	char *elements; /* for a row that is on several pages; NULL until it is needed */
+	/* These two grow as needed. */
+	StringInfoData contents; /* of a row that is on several pages */
+	StringInfoData words;    /* an array of ByteString */
 } PendingCursor;
 
 /* Returns a cursor before the first pending row. It allocates in the current context. */
@@ -139,7 +231,15 @@ extern void inverted_pending_end(PendingCursor *cursor);
  * already take `limit` bytes or more.
  */
 extern bool inverted_pending_append(InvertedStore *store, const ItemPointerData *tid,
-									const RowTerms *row, uint64 limit);
+									const InvertedRow *row, uint64 limit);
+/* Pads the stream to the end of its page, unless that is empty, and updates store->meta. */
+extern void inverted_pending_end_page(InvertedStore *store);
+/* Zeroes the pages of the ring that have no pending row, and the rest of the last one. */
+extern void inverted_pending_erase(InvertedStore *store);
+/*
+ * Raises an error if the ring cannot have n pages before this block, because the file is smaller.
+ */
+extern void inverted_check_ring(Relation index, BlockNumber block, BlockNumber n);
 
 /* Returns the size of all pending rows of store->meta, in bytes. */
 static inline uint64
@@ -147,125 +247,5 @@ inverted_pending_size(const InvertedStore *store)
 {
 	return store->meta.end.offset - store->meta.first.offset;
 }
-
-/* inverted_segment.c */
-
-/* A segment whose root has been read. */
-typedef struct InvertedSegment
-{
-	InvertedStore *store;
-	SegmentRef ref;
-	int nrow_pages;
-	int npages;     /* row pages and list pages */
-	TextSize total; /* for BM25: of all its rows, also of those that have been removed */
-	PageRef pages[SEGMENT_MAX_PAGES];
-} InvertedSegment;
-
-/* The rows on a row page. */
-typedef struct RowPage
-{
-	uint32 first; /* number of the first one in the segment */
-	uint32 end;   /* number after the last one */
-	const RowNorm *norms;
-	const ItemPointerData *tids; /* as they are stored */
-	RowAddress address;          /* of tids[0] */
-} RowPage;
-
-/* Reads a segment's root. Returns false if it has been reused. */
-extern bool inverted_segment_open(InvertedSegment *segment, InvertedStore *store,
-								  const SegmentRef *ref);
-/*
- * Share-locks the page that has the row with this number, and sets *rows to its contents. Returns
- * its buffer, or InvalidBuffer if it has been reused.
- */
-extern Buffer inverted_segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows);
-/* Like inverted_segment_lock_rows(), but copies the page to BLCKSZ aligned bytes and unlocks it. */
-extern bool inverted_segment_copy_rows(const InvertedSegment *segment, uint32 row, RowPage *rows,
-									   Page copy);
-
-/* Receives n postings of the query's term at `position`, while their page is share-locked. */
-typedef void (*ListVisitor)(void *arg, int position, const uint16 *rows, const TermWeight *weights,
-							int n);
-/*
- * Visits the lists of a query's terms by ascending term, with one call for each page of a list.
- * Does not check the postings. Returns false if a page has been reused.
- */
-extern bool inverted_segment_visit_lists(const InvertedSegment *segment, SparseView query,
-										 ListVisitor visit, void *arg);
-
-/* Returns the address of the row with this number in the segment. */
-static inline RowAddress
-inverted_row_address(const RowPage *rows, uint32 row)
-{
-	RowAddress address = rows->address;
-
-	address.at += (row - rows->first) * sizeof(ItemPointerData);
-	return address;
-}
-
-/* Reads all postings of a segment by ascending term, and checks them. Initialize it with zeros. */
-typedef struct PostingCursor
-{
-	bool is_reused; /* a page has been reused, which has ended the cursor */
-	/* The postings that were read last: those of one term on one page. */
-	int32 term;
-	int n;
-	const uint16 *rows;
-	const TermWeight *weights;
-
-	int npages;    /* list pages that have been read */
-	int next_term; /* position in lists.terms */
-	ListPage lists;
-	PGAlignedBlock page;
-} PostingCursor;
-
-/* Reads the next postings. Returns false at the end. Checks for interrupts. */
-extern bool inverted_segment_next_postings(const InvertedSegment *segment, PostingCursor *cursor);
-
-/* inverted_walk.c */
-
-/* Visits the pending rows, and then the segments by ascending id. Unnamed fields start as zeros. */
-typedef struct InvertedWalk
-{
-	InvertedStore *store;
-	void (*visit_row)(struct InvertedWalk *walk, const PendingCursor *cursor); /* may be NULL */
-	/* Returns false if a page of the segment has been reused. */
-	bool (*visit_segment)(struct InvertedWalk *walk, const InvertedSegment *segment);
-	void *arg;
-	bool is_stopped;  /* set by a visitor that needs no further segments */
-	int nattempts;    /* if more than 1, rows may have been visited twice */
-	int nsegments;    /* in the directory that was read last */
-	bool has_pending; /* all pending rows have been visited */
-	uint64 last_id;   /* of the last segment that has been visited */
-} InvertedWalk;
-
-/*
- * Visits each row that is in the index before and after the call at least once. A further call
- * visits the segments that have been written since. Allocates in the current context.
- */
-extern void inverted_walk(InvertedWalk *walk);
-/* Returns the number of pages in use that belong to no segment, after a walk. */
-extern BlockNumber inverted_other_pages(const InvertedWalk *walk);
-
-typedef struct SegmentCounts
-{
-	SegmentRef ref;
-	uint32 nremoved; /* rows */
-} SegmentCounts;
-
-typedef struct InvertedCounts
-{
-	bool reads_tids;
-	double nrows;    /* that have not been removed */
-	double npending; /* pending rows among them */
-	double npages;   /* in use */
-	List *segments;  /* of SegmentCounts */
-} InvertedCounts;
-
-/*
- * Counts the rows and pages. Unless `reads_tids` is set, the removed rows of segments count, too.
- * Rows that are moved meanwhile may be counted twice. Allocates in the current context.
- */
-extern InvertedCounts inverted_count_rows(InvertedStore *store, bool reads_tids);
 
 #endif /* HNSWC_INVERTED_STORE_H */

@@ -2,24 +2,24 @@
  * inverted_vacuum.c: VACUUM of an inverted index.
  *
  * The deletion removes rows by changing their TIDs in place. The cleanup turns the pending rows
- * into a segment, rewrites the segments that have many removed rows, and merges small ones. Its
- * work is bounded, whatever other sessions insert.
+ * into a segment, rewrites the segments that have removed rows, and merges small ones. Then it
+ * zeroes all free pages, so that nothing of a removed row remains in the file. Its work is bounded,
+ * whatever other sessions insert.
  *
- * Locks: one page at a time. The maintenance lock for each replacement, and for the segments that
- * others have written during the deletion. VACUUM does not sleep while it holds that lock.
+ * Locks: one page at a time. The maintenance lock for each replacement, for each batch of zeroed
+ * pages, and for the segments that others have written during the deletion. VACUUM does not sleep
+ * while it holds that lock.
  */
 #include "postgres.h"
 
 #include "commands/vacuum.h"
 #include "compat.h"
 #include "inverted/inverted.h"
+#include "inverted/inverted_walk.h"
 #include "inverted/inverted_write.h"
 
-/*
- * A segment is rewritten if this fraction of its rows, or of its postings, has been removed. So
- * removed rows take at most a fifth of the index.
- */
-#define REWRITE_REMOVED 0.2
+/* Number of free pages that are zeroed under one lock: less work than rewriting a full segment. */
+#define ERASE_BATCH 256
 
 typedef struct Deletion
 {
@@ -28,12 +28,6 @@ typedef struct Deletion
 	uint64 generation; /* when the deletion began */
 	double nremoved;
 } Deletion;
-
-typedef struct Cleanup
-{
-	InvertedStore *store;
-	bool deleted; /* this VACUUM has run a deletion */
-} Cleanup;
 
 /* Sleeps if VACUUM's cost limit asks for it. Inserts must not have to wait for that. */
 static void
@@ -126,66 +120,37 @@ replace_in_turn(InvertedStore *store, uint64 id)
 	return is_replaced;
 }
 
-/*
- * Returns the fraction of a segment's postings that belong to removed rows. Reads the whole
- * segment. Returns 0 if another session has replaced it meanwhile.
- */
-static double
-removed_postings(const InvertedStore *store, const SegmentRef *ref)
+/* Zeroes all bytes of the file that belong to no row. */
+static void
+erase_free_space(InvertedStore *store)
 {
-	InvertedStore earlier = *store;
-	InvertedSegment segment;
-	PostingCursor cursor = {0};
-	PGAlignedBlock copy;
-	bool is_removed[SEGMENT_MAX_ROWS];
-	uint32 nremoved = 0;
-	uint32 npostings = 0;
+	int nblocks = (int) Min(RelationGetNumberOfBlocks(store->reader.rel), PG_INT32_MAX);
+	bool has_more = true;
 
-	/*
-	 * The segment may have left the directory before store->meta was read. Its reused pages would
-	 * then count as corrupted. So use the generation that added it.
-	 */
-	earlier.meta.generation = ref->id;
-	if (!inverted_segment_open(&segment, &earlier, ref))
-		return 0;
-	for (RowPage rows = {0}; rows.end < ref->nrows;)
-	{
-		if (!inverted_segment_copy_rows(&segment, rows.end, &rows, copy.data))
-			return 0;
-		for (uint32 row = rows.first; row < rows.end; row++)
-			is_removed[row] = rows.tids[row - rows.first].ip_posid == ROW_REMOVED;
-	}
-	while (inverted_segment_next_postings(&segment, &cursor))
+	inverted_pending_erase(store);
+	for (int last = 0; has_more && last < nblocks;)
 	{
 		throttle(store);
-		npostings += cursor.n;
-		for (int k = 0; k < cursor.n; k++)
-			nremoved += is_removed[cursor.rows[k]];
+		locks_acquire_maintenance(store->reader.rel);
+		has_more = inverted_erase_free_pages(store, &last, ERASE_BATCH);
+		inverted_flush(store);
+		locks_release_maintenance(store->reader.rel);
 	}
-	return cursor.is_reused ? 0 : (double) nremoved / Max(npostings, 1);
 }
 
-/* Returns true if a segment should be rewritten without its removed rows. */
-static bool
-is_bloated(const Cleanup *cleanup, const SegmentCounts *segment)
-{
-	if (segment->nremoved >= REWRITE_REMOVED * segment->ref.nrows)
-		return true;
-	/* as with a btree, a VACUUM that deletes nothing should not read the whole index */
-	return cleanup->deleted && segment->nremoved > 0 &&
-		   removed_postings(cleanup->store, &segment->ref) >= REWRITE_REMOVED;
-}
-
-/* Does the replacements that are due. `arg` is the Cleanup. */
+/*
+ * Does the replacements that are due, and zeroes what they free. `arg` is the InvertedStore. It
+ * does not depend on a deletion by this VACUUM, so it completes one that was interrupted.
+ */
 static void
 replace_due_parts(void *arg)
 {
-	const Cleanup *cleanup = arg;
-	InvertedStore *store = cleanup->store;
+	InvertedStore *store = arg;
 	InvertedCounts counts;
 	ListCell *cell;
 
-	inverted_read_meta(store);
+	/* a pending page can be zeroed only as a whole */
+	inverted_pending_end_page(store);
 	for (uint64 end = store->meta.end.offset; store->meta.first.offset < end;)
 	{
 		throttle(store);
@@ -198,11 +163,12 @@ replace_due_parts(void *arg)
 	{
 		const SegmentCounts *segment = lfirst(cell);
 
-		if (is_bloated(cleanup, segment))
+		if (segment->nremoved > 0)
 			(void) replace_in_turn(store, segment->ref.id);
 	}
 	for (int n = list_length(counts.segments); n > 1 && replace_in_turn(store, 0); n--)
 		;
+	erase_free_space(store);
 }
 
 void
@@ -214,8 +180,7 @@ inverted_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool delet
 
 	/* without VACUUM's strategy, because searches need the new segments at once */
 	inverted_store_init(&store, info->index, state_get(info->index));
-	maintenance_try(info->index, replace_due_parts,
-					&(Cleanup){.store = &store, .deleted = deleted});
+	maintenance_try(info->index, replace_due_parts, &store);
 	statistics.counted_inserts = state_get(info->index)->inserted;
 	counts = inverted_count_rows(&store, true);
 	stats->num_index_tuples = statistics.tuples = counts.nrows;

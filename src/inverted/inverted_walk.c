@@ -6,7 +6,7 @@
  */
 #include "postgres.h"
 
-#include "inverted/inverted_store.h"
+#include "inverted/inverted_walk.h"
 #include "miscadmin.h"
 
 /* Visits what the walk has not visited. Returns false if a page has been reused. */
@@ -71,7 +71,7 @@ inverted_other_pages(const InvertedWalk *walk)
 static void
 count_pending_row(InvertedWalk *walk, const PendingCursor *row)
 {
-	((InvertedCounts *) walk->arg)->npending++;
+	((InvertedCounts *) walk->arg)->npending += row->row.kind == TAG_VALUE;
 }
 
 /* InvertedWalk.visit_segment */
@@ -80,7 +80,12 @@ count_segment(InvertedWalk *walk, const InvertedSegment *segment)
 {
 	InvertedCounts *counts = walk->arg;
 	SegmentCounts *own = palloc0(sizeof(SegmentCounts));
+	double totals[TOTAL_KINDS] = {0};
 
+	if (walk->store->key_size == 0)
+		totals[TOTAL_ROWS] = segment->ref.nrows;
+	else if (!inverted_add_counts(segment, NULL, &(QueryTerms){0}, totals, NULL))
+		return false;
 	own->ref = segment->ref;
 	for (RowPage rows = {0}; counts->reads_tids && rows.end < own->ref.nrows;)
 	{
@@ -92,7 +97,7 @@ count_segment(InvertedWalk *walk, const InvertedSegment *segment)
 			own->nremoved += rows.tids[i].ip_posid == ROW_REMOVED;
 		page_unlock(buffer);
 	}
-	counts->nrows += own->ref.nrows - own->nremoved;
+	counts->nrows += Max(totals[TOTAL_ROWS] - own->nremoved, 0);
 	counts->npages += own->ref.npages;
 	counts->segments = lappend(counts->segments, own);
 	return true;

@@ -1,5 +1,5 @@
 /*
- * inverted_write.c: writes the pages of segments and directories.
+ * inverted_write.c: writes and zeroes free pages, and writes directories.
  *
  * Locks: one page at a time; the meta page while the file is extended.
  */
@@ -8,46 +8,19 @@
 #include "inverted/inverted_write.h"
 #include "miscadmin.h"
 
-struct SegmentWriter
-{
-	FreeSpace *space;
-	SegmentRef ref; /* without `root` and `npages` */
-	int npages;
-	PageRef pages[SEGMENT_MAX_PAGES];
-	TextSize total; /* only meaningful for BM25 */
-
-	/* The rows that have not been written. */
-	int nrows;
-	RowNorm norms[ROWS_PER_PAGE(false)];
-	ItemPointerData tids[ROWS_PER_PAGE(false)];
-
-	/* The list page that has not been written; see ListPage. */
-	int nterms;
-	int npostings;
-	int32 terms[ENTRIES_PER_PAGE];
-	TermWeight weights[ENTRIES_PER_PAGE];
-	uint16 ends[ENTRIES_PER_PAGE];
-	uint16 rows[ENTRIES_PER_PAGE];
-	int32 last_term; /* of the last posting; -1 before the first */
-};
-
-/* One of the arrays that follow a PartHeader. */
-typedef struct PagePiece
-{
-	const void *data;
-	Size size; /* bytes; may be 0 */
-} PagePiece;
-
-/* Returns the exclusively locked buffer of a free page. The page may be empty. */
+/*
+ * Takes the next of the free blocks, and returns its exclusively locked buffer. The page may be
+ * empty. Returns InvalidBuffer if there is none.
+ */
 static Buffer
-take_page(FreeSpace *space)
+take_free_page(FreeSpace *space)
 {
 	PageReader *reader = &space->store->reader;
-	Buffer meta;
-	Buffer buffer;
 
+	Assert(reader_is_maintainer(reader));
 	for (int block; (block = bms_next_member(space->blocks, space->last)) >= 0;)
 	{
+		Buffer buffer;
 		Page page;
 
 		CHECK_FOR_INTERRUPTS();
@@ -64,22 +37,33 @@ take_page(FreeSpace *space)
 		}
 		page_unlock(buffer);
 	}
+	return InvalidBuffer;
+}
+
+/* Like take_free_page(), but extends the file if no block is free. */
+static Buffer
+take_page(FreeSpace *space)
+{
+	PageReader *reader = &space->store->reader;
+	Buffer buffer = take_free_page(space);
+	Buffer meta;
+
+	if (BufferIsValid(buffer))
+		return buffer;
 	meta = reader_lock_page(reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	buffer = page_append(reader->rel, MAIN_FORKNUM);
 	page_unlock(meta);
 	return buffer;
 }
 
-/* Writes a header and n arrays to a free page, in one WAL record. Returns its block. */
-static BlockNumber
-write_page(FreeSpace *space, PartHeader header, const PagePiece *pieces, int n)
+BlockNumber
+inverted_page_write(FreeSpace *space, PartHeader header, const PagePiece *pieces, int n)
 {
 	Buffer buffer;
 	BlockNumber block;
 	PageEdit edit;
 	char *to;
 
-	Assert(reader_is_maintainer(&space->store->reader));
 	CHECK_FOR_INTERRUPTS();
 	buffer = take_page(space);
 	block = BufferGetBlockNumber(buffer);
@@ -94,10 +78,32 @@ write_page(FreeSpace *space, PartHeader header, const PagePiece *pieces, int n)
 	for (int i = 0; i < n; to += pieces[i++].size)
 		if (pieces[i].size > 0)
 			edit_write(&edit, 0, to, pieces[i].data, pieces[i].size);
+	(void) inverted_edit_zeros(&edit, to, part_data(BufferGetPage(buffer)) + PART_SIZE);
 	edit_commit(&edit);
 	edit_free(&edit);
 	page_unlock(buffer);
 	return block;
+}
+
+bool
+inverted_page_erase(FreeSpace *space)
+{
+	Buffer buffer = take_free_page(space);
+	PageEdit edit;
+
+	if (!BufferIsValid(buffer))
+		return false;
+	edit_init(&edit, &space->store->reader);
+	if (!PageIsNew(BufferGetPage(buffer)))
+	{
+		edit_page(&edit, buffer);
+		if (inverted_edit_zeros(&edit, (char *) part_header(BufferGetPage(buffer)),
+								part_data(BufferGetPage(buffer)) + PART_SIZE))
+			edit_commit(&edit);
+	}
+	edit_free(&edit);
+	page_unlock(buffer);
+	return true;
 }
 
 BlockNumber
@@ -113,9 +119,9 @@ inverted_directory_write(FreeSpace *space, uint64 id, const List *segments)
 		n = Min(end, SEGMENTS_PER_PAGE);
 		for (int i = 0; i < n; i++)
 			refs[i] = *(const SegmentRef *) list_nth(segments, end - n + i);
-		next = write_page(space,
-						  (PartHeader){.id = id, .part = PART_DIRECTORY, .count = n, .next = next},
-						  &(PagePiece){.data = refs, .size = n * sizeof(SegmentRef)}, 1);
+		next = inverted_page_write(
+			space, (PartHeader){.id = id, .part = PART_DIRECTORY, .count = n, .next = next},
+			&(PagePiece){.data = refs, .size = n * sizeof(SegmentRef)}, 1);
 	}
 	return next;
 }
@@ -133,120 +139,4 @@ inverted_directory_replace(FreeSpace *space, uint64 id, const List *segments, Pe
 	store->meta.first = first;
 	edit_field(&store->reader, buffer, inverted_meta(BufferGetPage(buffer)), store->meta);
 	page_unlock(buffer);
-}
-
-SegmentWriter *
-inverted_writer_create(FreeSpace *space, uint64 id)
-{
-	SegmentWriter *writer = palloc(sizeof(SegmentWriter));
-
-	writer->space = space;
-	writer->ref = (SegmentRef){.id = id};
-	writer->npages = writer->nrows = writer->nterms = writer->npostings = 0;
-	writer->total = (TextSize){0};
-	writer->last_term = -1;
-	return writer;
-}
-
-/* Writes a row page or a list page, and adds it to the root. */
-static void
-add_page(SegmentWriter *writer, PartHeader header, const PagePiece *pieces, int n)
-{
-	if (writer->npages == SEGMENT_MAX_PAGES)
-		page_corrupted(writer->space->store->reader.rel, writer->space->store->meta.directory,
-					   "Segments have more entries than the directory says.");
-	writer->pages[writer->npages++] =
-		(PageRef){.block = write_page(writer->space, header, pieces, n),
-				  .last_term = Max(writer->last_term, 0)};
-}
-
-static void
-write_rows(SegmentWriter *writer)
-{
-	int n = writer->nrows;
-	PagePiece pieces[] = {
-		{.data = writer->norms, .size = writer->space->store->has_norms ? n * sizeof(RowNorm) : 0},
-		{.data = writer->tids, .size = n * sizeof(ItemPointerData)},
-	};
-
-	if (n > 0)
-		add_page(writer, (PartHeader){.id = writer->ref.id, .part = PART_ROWS, .count = n}, pieces,
-				 lengthof(pieces));
-	writer->nrows = 0;
-}
-
-static void
-write_lists(SegmentWriter *writer)
-{
-	PartHeader header = {.id = writer->ref.id,
-						 .part = PART_LISTS,
-						 .count = writer->nterms,
-						 .npostings = writer->npostings};
-	PagePiece pieces[] = {
-		{.data = writer->terms, .size = writer->nterms * sizeof(int32)},
-		{.data = writer->weights, .size = writer->npostings * sizeof(TermWeight)},
-		{.data = writer->ends, .size = writer->nterms * sizeof(uint16)},
-		{.data = writer->rows, .size = writer->npostings * sizeof(uint16)},
-	};
-
-	if (writer->nterms > 0)
-		add_page(writer, header, pieces, lengthof(pieces));
-	writer->nterms = writer->npostings = 0;
-}
-
-uint16
-inverted_writer_add_row(SegmentWriter *writer, ItemPointerData tid, RowNorm norm)
-{
-	Assert(writer->ref.nrows < SEGMENT_MAX_ROWS && writer->last_term < 0);
-	writer->norms[writer->nrows] = norm;
-	writer->total.length += norm.size.length;
-	writer->total.npositions += norm.size.npositions;
-	writer->tids[writer->nrows++] = tid;
-	if (writer->nrows == ROWS_PER_PAGE(writer->space->store->has_norms))
-		write_rows(writer);
-	return (uint16) writer->ref.nrows++;
-}
-
-void
-inverted_writer_add_posting(SegmentWriter *writer, int32 term, uint16 row, TermWeight weight)
-{
-	bool is_new = term != writer->last_term;
-
-	Assert(term >= Max(writer->last_term, 0) && row < writer->ref.nrows);
-	if (writer->nrows > 0)
-		write_rows(writer);
-	if (writer->nterms + writer->npostings + 1 + is_new > ENTRIES_PER_PAGE)
-		write_lists(writer);
-	if (is_new || writer->nterms == 0)
-		writer->terms[writer->nterms++] = writer->last_term = term;
-	writer->rows[writer->npostings] = row;
-	writer->weights[writer->npostings++] = weight;
-	writer->ends[writer->nterms - 1] = writer->npostings;
-	writer->ref.nentries += 1 + is_new;
-}
-
-SegmentRef *
-inverted_writer_finish(SegmentWriter *writer)
-{
-	SegmentRef *ref = NULL;
-
-	write_rows(writer);
-	write_lists(writer);
-	if (writer->ref.nrows > 0)
-	{
-		bool has_total = writer->space->store->scoring == SCORING_BM25;
-		PagePiece pieces[] = {
-			{.data = writer->pages, .size = writer->npages * sizeof(PageRef)},
-			{.data = &writer->total, .size = has_total ? sizeof(TextSize) : 0},
-		};
-
-		ref = palloc(sizeof(SegmentRef));
-		*ref = writer->ref;
-		ref->npages = writer->npages + 1;
-		ref->root = write_page(
-			writer->space, (PartHeader){.id = ref->id, .part = PART_ROOT, .count = writer->npages},
-			pieces, lengthof(pieces));
-	}
-	pfree(writer);
-	return ref;
 }

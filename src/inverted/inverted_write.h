@@ -11,7 +11,7 @@
 
 #include "postgres.h"
 
-#include "inverted/inverted_store.h"
+#include "inverted/inverted_segment.h"
 
 /* The pages that a writer may use, before it extends the file. */
 typedef struct FreeSpace
@@ -21,8 +21,23 @@ typedef struct FreeSpace
 	int last;          /* no block up to this one is in `blocks` */
 } FreeSpace;
 
+/* One of the arrays that follow a PartHeader. */
+typedef struct PagePiece
+{
+	const void *data;
+	Size size; /* bytes; may be 0 */
+} PagePiece;
+
 /* inverted_write.c */
 
+/*
+ * Writes a header and n arrays to a free page, and zeroes the rest of it, in one WAL record.
+ * Returns its block.
+ */
+extern BlockNumber inverted_page_write(FreeSpace *space, PartHeader header, const PagePiece *pieces,
+									   int n);
+/* Takes the next free page, and zeroes it. Returns false if there is none. */
+extern bool inverted_page_erase(FreeSpace *space);
 /* Writes a directory with this id. Returns its first block, or 0 if `segments` is empty. */
 extern BlockNumber inverted_directory_write(FreeSpace *space, uint64 id, const List *segments);
 /*
@@ -32,16 +47,35 @@ extern BlockNumber inverted_directory_write(FreeSpace *space, uint64 id, const L
 extern void inverted_directory_replace(FreeSpace *space, uint64 id, const List *segments,
 									   PendingPosition first);
 
+/* inverted_dictionary_write.c */
+
+typedef struct DictionaryWriter DictionaryWriter;
+
+/* Returns a writer for the segment with this id. It allocates in the current context. */
+extern DictionaryWriter *inverted_dictionary_writer_create(FreeSpace *space, uint64 id);
+/* Adds an entry. Its text is not empty, and greater than all earlier ones. */
+extern void inverted_dictionary_writer_add(DictionaryWriter *writer, ByteString text, uint32 value);
+/*
+ * Writes the last pages of a dictionary that has at least one entry. Returns its top page, and adds
+ * the number of all its pages to *npages.
+ */
+extern BlockNumber inverted_dictionary_writer_finish(DictionaryWriter *writer, uint32 *npages);
+
+/* inverted_segment_write.c */
+
 /* Writes a segment: first all rows, and then all postings. */
 typedef struct SegmentWriter SegmentWriter;
 
-/* Returns a new writer, allocated in the current context. */
+/* Returns a new writer, in a child of the current context. */
 extern SegmentWriter *inverted_writer_create(FreeSpace *space, uint64 id);
 /* Adds a row with its TID as it is stored, and returns its number. */
 extern uint16 inverted_writer_add_row(SegmentWriter *writer, ItemPointerData tid, RowNorm norm);
-/* Adds a posting. They have to come in ascending order of their terms, and then of their rows. */
-extern void inverted_writer_add_posting(SegmentWriter *writer, int32 term, uint16 row,
-										TermWeight weight);
+/*
+ * Adds n postings of a term, or none. All postings have to come in ascending order of their terms,
+ * and then of their rows. If the index has dictionaries, the writer numbers the terms itself.
+ */
+extern void inverted_writer_add_postings(SegmentWriter *writer, Term term, const uint16 *rows,
+										 const TermWeight *weights, int n);
 /*
  * Writes the last pages, and frees the writer. Returns the segment, allocated in the current
  * context, or NULL if it has no rows.
@@ -53,14 +87,17 @@ extern SegmentRef *inverted_writer_finish(SegmentWriter *writer);
 /* Rows in memory that become one segment. */
 typedef struct RowBatch RowBatch;
 
-/* Returns the bytes of a batch with these numbers of postings and of distinct terms. */
-extern double inverted_batch_memory(double npostings, double nterms);
+/*
+ * Returns the bytes of a batch with these numbers of postings and of distinct terms. `nbytes` is
+ * the total length of the terms' texts, and 0 if the index has no dictionaries.
+ */
+extern double inverted_batch_memory(double npostings, double nterms, double nbytes);
 /* Returns an empty batch that may take `memory` bytes, in a child of the current context. */
 extern RowBatch *inverted_batch_create(FreeSpace *space, uint64 id, double memory);
-/* Returns true if a row with this number of terms fits. The first row always does. */
-extern bool inverted_batch_has_room(const RowBatch *batch, int nterms);
+/* Returns true if a row fits. The first row always does. */
+extern bool inverted_batch_has_room(const RowBatch *batch, const InvertedRow *row);
 /* Adds a row for which there is room, with its TID as it is stored. */
-extern void inverted_batch_add(RowBatch *batch, ItemPointerData tid, const RowTerms *row);
+extern void inverted_batch_add(RowBatch *batch, ItemPointerData tid, const InvertedRow *row);
 /* Writes the segment, and frees the batch. Returns what inverted_writer_finish() does. */
 extern SegmentRef *inverted_batch_finish(RowBatch *batch);
 
@@ -88,5 +125,10 @@ extern bool inverted_replace_pending(InvertedStore *store, uint64 least);
  * segment without its removed rows. Returns false if there is nothing to do.
  */
 extern bool inverted_replace_segments(InvertedStore *store, uint64 id);
+/*
+ * Zeroes at most n free pages after block *last, and advances that. Returns false if no further
+ * page is free.
+ */
+extern bool inverted_erase_free_pages(InvertedStore *store, int *last, int n);
 
 #endif /* HNSWC_INVERTED_WRITE_H */

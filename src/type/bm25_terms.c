@@ -1,92 +1,65 @@
 /*
- * bm25_terms.c: turns the lexemes of rows and queries into the terms of an index.
+ * bm25_terms.c: turns the lexemes of rows and queries into terms, and matches these.
  */
 #include "postgres.h"
 
-#include "common/hashfn.h"
 #include "type/bm25_terms.h"
+#include "type/value.h"
 
-typedef struct TermFrequency
+StaticAssertDecl(MAXSTRLEN <= WORD_MAX_SIZE, "a term has room for each lexeme");
+
+static inline ByteString
+entry_word(const TSVectorData *words, const WordEntry *entry)
 {
-	int32 term;
-	uint32 frequency;
-} TermFrequency;
-
-#define ST_SORT sort_by_term
-#define ST_ELEMENT_TYPE TermFrequency
-#define ST_COMPARE(a, b) ((a)->term - (b)->term)
-#define ST_SCOPE static
-#define ST_DEFINE
-#include "lib/sort_template.h"
-
-/* For qsort(): the most frequent terms first, and among equally frequent ones the lowest. */
-static int
-compare_frequencies(const void *first, const void *second)
-{
-	const TermFrequency *a = first;
-	const TermFrequency *b = second;
-
-	if (a->frequency != b->frequency)
-		return a->frequency > b->frequency ? -1 : 1;
-	return a->term - b->term;
+	return (ByteString){STRPTR(words) + entry->pos, entry->len};
 }
 
-int32
-bm25_term(const char *lexeme, int length)
+/* For qsort_arg(): orders the entries of the tsvector `words` by their lexemes. */
+static int
+compare_entries(const void *a, const void *b, void *words)
 {
-	return (int32) (hash_bytes((const unsigned char *) lexeme, length) % BM25_TERMS);
+	return bytes_compare(entry_word(words, a), entry_word(words, b));
 }
 
-/* Sorts n terms, and adds up the frequencies of equal ones. Returns how many are distinct. */
-static int
-merge_equal_terms(TermFrequency *all, int n)
+/* Returns the entries of a tsvector in order. Only those of an invalid value have to be sorted. */
+static const WordEntry *
+sorted_entries(const TSVectorData *words)
 {
-	int ndistinct = 0;
+	WordEntry *entries = palloc(words->size * sizeof(WordEntry));
 
-	sort_by_term(all, n);
-	for (int i = 0; i < n; i++)
-	{
-		if (ndistinct > 0 && all[ndistinct - 1].term == all[i].term)
-			all[ndistinct - 1].frequency += all[i].frequency;
-		else
-			all[ndistinct++] = all[i];
-	}
-	return ndistinct;
+	memcpy(entries, words->entries, words->size * sizeof(WordEntry));
+	qsort_arg(entries, words->size, sizeof(WordEntry), compare_entries, (void *) words);
+	return entries;
 }
 
 RowTerms
 bm25_row_terms(const struct varlena *value)
 {
-	const TSVectorData *words = (const TSVectorData *) value;
-	RowTerms row = {.size = bm25_row_size(words)};
-	TermFrequency *all;
-	int32 *terms;
-	TermWeight *weights;
+	const TSVectorData *tsvector = (const TSVectorData *) value;
+	RowTerms row = {.size = bm25_row_size(tsvector)};
+	const WordEntry *entries = sorted_entries(tsvector);
+	ByteString *words = palloc(Min(tsvector->size, ROW_MAX_TERMS) * sizeof(ByteString));
+	TermWeight *weights = palloc0(Min(tsvector->size, ROW_MAX_TERMS) * sizeof(TermWeight));
+	Size nbytes = 0;
 
-	all = palloc(words->size * sizeof(TermFrequency));
-	for (const WordEntry *entry = words->entries; entry < words->entries + words->size; entry++)
+	for (const WordEntry *entry = entries; entry < entries + tsvector->size; entry++)
 	{
-		TextSize size = bm25_lexeme_size(words, entry);
-		int32 term = bm25_term(STRPTR(words) + entry->pos, entry->len);
+		ByteString word = entry_word(tsvector, entry);
+		uint32 frequency = bm25_lexeme_size(tsvector, entry).length;
 
-		all[row.n++] = (TermFrequency){.term = term, .frequency = size.length};
+		/* a tsvector that a client has sent in binary may repeat a lexeme */
+		if (row.n == 0 || bytes_compare(words[row.n - 1], word) != 0)
+		{
+			if (row.n == ROW_MAX_TERMS || (nbytes += word.length) > ROW_MAX_BYTES)
+				value_corrupted("tsvector", "Its lexemes take more than 1 MB.");
+			words[row.n++] = word;
+		}
+		weights[row.n - 1] = bm25_add_weight(
+			weights[row.n - 1], (TermWeight){.frequency = Min(frequency, PG_UINT16_MAX),
+											 .length = Min(row.size.length, PG_UINT16_MAX)});
 	}
-	row.n = merge_equal_terms(all, row.n);
-	if (row.n > ROW_MAX_TERMS)
-	{
-		qsort(all, row.n, sizeof(TermFrequency), compare_frequencies);
-		row.n = ROW_MAX_TERMS;
-		sort_by_term(all, row.n);
-	}
-	row.terms = terms = palloc(row.n * (sizeof(int32) + sizeof(TermWeight)));
-	row.weights = weights = (TermWeight *) (terms + row.n);
-	for (int i = 0; i < row.n; i++)
-	{
-		terms[i] = all[i].term;
-		weights[i].frequency = Min(all[i].frequency, PG_UINT16_MAX);
-		weights[i].length = Min(row.size.length, PG_UINT16_MAX);
-	}
-	pfree(all);
+	row.words = words;
+	row.weights = weights;
 	return row;
 }
 
@@ -94,21 +67,64 @@ QueryTerms
 bm25_query_terms(const struct varlena *value)
 {
 	const Bm25Weights *query = (const Bm25Weights *) value;
-	const Bm25Lexeme *lexemes = bm25_weights_lexemes(query);
-	TermFrequency *all = palloc(query->n * sizeof(TermFrequency));
-	int32 *terms = palloc(query->n * sizeof(int32));
-	float *weights = palloc0(query->n * sizeof(float));
-	QueryTerms result = {.vector = {0, terms, weights}, .factors = bm25_factors(query)};
+	Bm25Lexeme *lexemes = bm25_weights_lexemes(query);
+	ByteString *words = palloc(query->n * sizeof(ByteString));
+	float *weights = palloc(query->n * sizeof(float));
+	bool has_prefix = query->n > 0 && lexemes[query->n - 1].is_prefix;
 
 	for (int i = 0; i < query->n; i++)
-		all[i] = (TermFrequency){.term = bm25_term(lexemes[i].text, lexemes[i].length)};
-	result.vector.n = merge_equal_terms(all, query->n);
-	for (int i = 0; i < result.vector.n; i++)
-		terms[i] = all[i].term;
-	for (int i = 0; i < query->n; i++)
-		weights[query_terms_find(&result, bm25_term(lexemes[i].text, lexemes[i].length))] +=
-			lexemes[i].weight;
-	return result;
+	{
+		words[i] = (ByteString){lexemes[i].text, lexemes[i].length};
+		weights[i] = lexemes[i].weight;
+	}
+	pfree(lexemes);
+	return (QueryTerms){.vector = {.n = query->n, .values = weights},
+						.words = words,
+						.has_prefix = has_prefix,
+						.factors = bm25_factors(query)};
+}
+
+/* Returns the position of the first word from `low` to high - 1 that is not less, else `high`. */
+static int
+find_word(const ByteString *words, int low, int high, ByteString word)
+{
+	while (low < high)
+	{
+		int middle = (low + high) / 2;
+
+		if (bytes_compare(words[middle], word) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* The row and the query skip ahead in turns, so the time depends on the shorter one. */
+bool
+bm25_next_match(const RowTerms *row, const QueryTerms *query, WordMatch *match)
+{
+	int nwhole = query->vector.n - query->has_prefix;
+	int position = match->position + 1;
+	int at = match->end;
+
+	while (position < nwhole &&
+		   (at = find_word(row->words, at, row->n, query->words[position])) < row->n)
+	{
+		if (bytes_compare(row->words[at], query->words[position]) == 0)
+		{
+			*match = (WordMatch){position, at, at + 1};
+			return true;
+		}
+		position = find_word(query->words, position + 1, nwhole, row->words[at]);
+	}
+	if (!query->has_prefix || match->position == nwhole)
+		return false;
+	at = find_word(row->words, 0, row->n, query->words[nwhole]);
+	*match = (WordMatch){nwhole, at, at};
+	while (match->end < row->n && bytes_begin_with(row->words[match->end], query->words[nwhole]))
+		match->end++;
+	return match->end > at;
 }
 
 double
@@ -116,13 +132,13 @@ bm25_score(const RowTerms *row, const QueryTerms *query)
 {
 	double score = 0;
 
-	for (int i = 0; i < row->n; i++)
+	for (WordMatch match = WORD_MATCH_START; bm25_next_match(row, query, &match);)
 	{
-		int position = query_terms_find(query, row->terms[i]);
+		TermWeight weight = {.bits = 0};
 
-		if (position >= 0)
-			score +=
-				bm25_term_score(query->factors, query->vector.values[position], row->weights[i]);
+		for (int i = match.first; i < match.end; i++)
+			weight = bm25_add_weight(weight, row->weights[i]);
+		score += bm25_term_score(query->factors, query->vector.values[match.position], weight);
 	}
 	return score;
 }

@@ -1,24 +1,39 @@
 /*
- * bm25_terms.h: the terms under which an index stores lexemes. The term of a lexeme is its hash.
+ * bm25_terms.h: a tsvector and a bm25_weights as terms (terms.h), and the score of such a row.
  */
 #ifndef HNSWC_BM25_TERMS_H
 #define HNSWC_BM25_TERMS_H
 
 #include "type/bm25.h"
 
-/* Number of possible terms. They are counted from 0. */
-#define BM25_TERMS PG_INT32_MAX
-
-/* Returns the term of a lexeme of `length` bytes. */
-extern int32 bm25_term(const char *lexeme, int length);
 /*
- * Returns the terms of a detoasted tsvector, allocated in the current context. Of more than
- * ROW_MAX_TERMS terms it keeps the most frequent ones, but the size counts all.
+ * These return the terms of a detoasted tsvector or bm25_weights. They are allocated in the current
+ * context, and point into the value. Raise ERRCODE_DATA_CORRUPTED if it is corrupted.
  */
 extern RowTerms bm25_row_terms(const struct varlena *value);
-/* Returns the terms of a detoasted bm25_weights, allocated in the current context. */
 extern QueryTerms bm25_query_terms(const struct varlena *value);
-/* Returns the score of a row: the sum of bm25_term_score() by ascending term. */
+
+/* A term of a query that a row has. Start with WORD_MATCH_START. */
+typedef struct WordMatch
+{
+	int position; /* in the query */
+	int first;    /* the row's words from `first` to end - 1; only a prefix has several */
+	int end;
+} WordMatch;
+
+#define WORD_MATCH_START ((WordMatch){.position = -1})
+
+/* Advances to the query's next term that the row has. Returns false at the end. */
+extern bool bm25_next_match(const RowTerms *row, const QueryTerms *query, WordMatch *match);
+/* Returns the score of a row: the sum of bm25_term_score() in the order of the query's terms. */
 extern double bm25_score(const RowTerms *row, const QueryTerms *query);
+
+/* Returns the weight of a prefix in a row after a further word. It starts with zero bits. */
+static inline TermWeight
+bm25_add_weight(TermWeight sum, TermWeight word)
+{
+	word.frequency = Min(sum.frequency + word.frequency, PG_UINT16_MAX);
+	return word;
+}
 
 #endif /* HNSWC_BM25_TERMS_H */

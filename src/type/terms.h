@@ -1,8 +1,8 @@
 /*
  * terms.h: rows and queries as an inverted index sees them, whatever their SQL types are.
  *
- * A term is a number that stands for a dimension of a sparsevec, or for a lexeme of a tsvector. The
- * operator class supplies the terms of a row and of a query (ElementType.row_terms and
+ * A term is a dimension of a sparsevec, or a word, which is a lexeme of a tsvector. The operator
+ * class supplies the terms of a row and of a query (ElementType.row_terms and
  * ElementType.query_terms).
  */
 #ifndef HNSWC_TERMS_H
@@ -12,8 +12,21 @@
 
 #include "distance/sparse.h"
 
-/* Maximum number of terms of a row. */
-#define ROW_MAX_TERMS 16000
+/*
+ * Maximum number of a row's terms, and maximum bytes of its words. No valid tsvector exceeds them,
+ * because its lexemes are distinct and take about 1 MB at most.
+ */
+#define ROW_MAX_TERMS (1 << 19)
+#define ROW_MAX_BYTES (1 << 22)
+/* Maximum bytes of a row's word. A WordEntry has 11 bits for that number. */
+#define WORD_MAX_SIZE 2047
+
+/* Bytes that need not end with a zero, and may contain zeros. */
+typedef struct ByteString
+{
+	const char *data;
+	int length;
+} ByteString;
 
 /* The weight of a term in a row. It is stored on disk. */
 typedef union TermWeight
@@ -38,7 +51,8 @@ typedef struct TextSize
 typedef struct RowTerms
 {
 	int n;
-	const int32 *terms; /* ascending, and not negative */
+	const int32 *indices;    /* of a sparsevec: its dimensions, ascending and not negative */
+	const ByteString *words; /* of a tsvector: distinct and ascending; NULL for a sparsevec */
 	const TermWeight *weights;
 	TextSize size; /* zeros for a sparsevec */
 } RowTerms;
@@ -53,26 +67,49 @@ typedef struct Bm25Factors
 
 typedef struct QueryTerms
 {
-	SparseView vector;   /* the terms and their weights */
-	Bm25Factors factors; /* zeros for a sparsevec */
+	SparseView vector; /* the number of terms, their weights, and the dimensions of a sparsevec */
+	/* The rest is zero for a sparsevec. */
+	const ByteString *words; /* distinct and ascending, except for the prefix */
+	bool has_prefix;         /* the last word stands for all words that begin with it */
+	Bm25Factors factors;
 } QueryTerms;
 
 /* Returns the terms of a sparsevec as a vector. */
 static inline SparseView
 row_terms_vector(const RowTerms *row)
 {
-	return (SparseView){row->n, row->terms, (const float *) row->weights};
+	return (SparseView){row->n, row->indices, (const float *) row->weights};
 }
 
-/* Returns the position of a term in a query, or -1. */
-static inline int
-query_terms_find(const QueryTerms *query, int32 term)
+/* Returns true if the term at this position of a query is a prefix. */
+static inline bool
+query_term_is_prefix(const QueryTerms *query, int position)
 {
-	int low = 0;
+	return query->has_prefix && position == query->vector.n - 1;
+}
 
-	for (int n = query->vector.n; n > 1; n -= n / 2)
-		low += query->vector.indices[low + n / 2] <= term ? n / 2 : 0;
-	return query->vector.n > 0 && query->vector.indices[low] == term ? low : -1;
+/* Compares like memcmp(), in the order of a tsvector: a string precedes its extensions. */
+static inline int
+bytes_compare(ByteString a, ByteString b)
+{
+	int order = memcmp(a.data, b.data, Min(a.length, b.length));
+
+	return order != 0 ? order : a.length - b.length;
+}
+
+static inline bool
+bytes_begin_with(ByteString string, ByteString prefix)
+{
+	return string.length >= prefix.length && memcmp(string.data, prefix.data, prefix.length) == 0;
+}
+
+/* Returns the length of the common beginning of two strings, which is at least `known`. */
+static inline int
+bytes_in_common(ByteString a, ByteString b, int known)
+{
+	while (known < Min(a.length, b.length) && a.data[known] == b.data[known])
+		known++;
+	return known;
 }
 
 #endif /* HNSWC_TERMS_H */

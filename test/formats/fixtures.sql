@@ -86,11 +86,18 @@ INSERT INTO fixtures VALUES
 	('inverted', 'sparsevec(1000000000)', 120, 'inverted (v sparsevec_ip_ops)', '<#>'),
 	('inverted_cosine', 'sparsevec(1000000000)', 120, 'inverted (v sparsevec_cosine_ops)', '<=>');
 
--- The same with BM25, which adds the sizes of rows and of segments. This also fixes the hash of a
--- lexeme, and the weights of labels.
+-- Format 7 with BM25, which has hashes in place of words, and needs a REINDEX.
 INSERT INTO fixtures (name, type, nrows, definition, op, query) VALUES
 	('inverted_bm25', 'tsvector', 120, 'inverted (v tsvector_bm25_ops)', '<#>',
 		$$bm25_query('inverted_bm25', 'simple', strip(v)::text)$$);
+
+-- Format 10: dictionaries. These also fix the weights of labels, and the forms of keys. With 200
+-- keys, a dictionary has several pages.
+INSERT INTO fixtures (name, type, nrows, definition, op, filter, query) VALUES
+	('inverted_words', 'tsvector', 120, 'inverted (v)', '<#>', 'true',
+		$$bm25_query('inverted_words', 'simple', strip(v)::text)$$),
+	('inverted_many_keys', 'sparsevec(1000000000)', 200, 'inverted (id, v sparsevec_cosine_ops)',
+		'<=>', 'id IN (2, 13, 50, 101, 152, 199, 401)', NULL);
 
 CREATE FUNCTION fixture_create_table(f fixtures) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

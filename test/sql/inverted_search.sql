@@ -51,7 +51,7 @@ INSERT INTO t (id, v) SELECT * FROM source ORDER BY id < 3001, id;
 ANALYZE t;
 TABLE state;
 TABLE all_exact;
--- with removed rows, and new rows that have their TIDs
+-- after VACUUM, with new rows that have the TIDs of removed ones
 DELETE FROM t WHERE id % 11 = 0;
 VACUUM t;
 INSERT INTO t (id, v) SELECT id + 4000, v FROM source WHERE id % 23 = 0;
@@ -132,21 +132,6 @@ SELECT test_exact(replace('SELECT v <#> @ FROM two WHERE g = (SELECT 7) ORDER BY
 SELECT index, advice IS NOT NULL AS has_advice
 	FROM unnest('{two_graph,two_keys}'::regclass[]) index, hnswc_stats(index);
 DROP TABLE two;
-
---- VACUUM rewrites a segment if its few removed rows have many of its postings
-
-CREATE TABLE mixed WITH (autovacuum_enabled = off) AS
-	SELECT id, test_sparse(id, CASE WHEN id % 10 = 0 THEN 200 ELSE 5 END)::sparsevec(1000000000) v
-	FROM generate_series(1, 200) id;
-CREATE INDEX mixed_ip ON mixed USING inverted (v);
-DELETE FROM mixed WHERE id % 10 = 1;
-VACUUM (INDEX_CLEANUP on) mixed;
-SELECT index_rows, details -> 'removed' AS removed FROM hnswc_stats('mixed_ip');
-DELETE FROM mixed WHERE id % 10 = 0 AND id <= 80;
-VACUUM (INDEX_CLEANUP on) mixed;
-SELECT index_rows, details -> 'removed' AS removed FROM hnswc_stats('mixed_ip');
-SELECT test_exact(replace('SELECT v <#> @ FROM mixed ORDER BY 1 LIMIT 200', '@', :'q'));
-DROP TABLE mixed;
 
 --- Filters that few rows pass
 

@@ -35,7 +35,8 @@ create_sparse_functions($primary);
 sql(q{CREATE TABLE s (id int, v sparsevec(5200), words tsvector)
 		WITH (vacuum_truncate = off, toast.vacuum_truncate = off);
 	CREATE INDEX s_terms ON s USING inverted (v sparsevec_cosine_ops);
-	CREATE INDEX s_words ON s USING inverted (words)});
+	CREATE INDEX s_words ON s USING inverted (words);
+	CREATE INDEX s_keys ON s USING inverted ((id % 2), v)});
 $primary->backup('base');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($primary, 'base', has_streaming => 1);
@@ -64,7 +65,7 @@ sub insert_terms
 {
 	return join '', map {
 		my $n = $_ == 9 ? 5000 : 900;
-		"INSERT INTO s VALUES ($_, test_terms($_, $n, 5200), test_lexemes($_, $n));"
+		"INSERT INTO s VALUES ($_, test_terms($_, $n, 5200), test_lexemes($_, $n * 2 / 3));"
 	} @_;
 }
 
@@ -89,11 +90,14 @@ my $state = "SELECT CASE WHEN pg_last_wal_replay_lsn() >= '$end' THEN 'ended'
 $session->query_safe(
 	qq{PREPARE verify AS SELECT pg_last_wal_replay_lsn()
 	FROM hnswc_check('t_plain', true, 0) p, hnswc_check('t_keys', true, 0) k,
-		hnswc_check('s_terms', true) i, hnswc_check('s_words', true) w
+		hnswc_check('s_terms', true) i, hnswc_check('s_words', true) w,
+		hnswc_check('s_keys', true) y
 	WHERE p.heap_rows <> (SELECT count(*) FROM (SELECT FROM t ORDER BY v <-> test_vector(0, 16)) s)
 		OR i.heap_rows <> (SELECT count(*) FROM (SELECT FROM s ORDER BY v <=> '{99:1}/5200') s)
 		OR w.heap_rows <> (SELECT count(*) FROM (SELECT FROM s
 			ORDER BY words <#> bm25_query('s', 'simple', 'w20 w99')) s)
+		OR y.heap_rows <> (SELECT count(*) FROM (SELECT FROM s WHERE id % 2 IN (0, 1)
+			ORDER BY v <#> '{99:1}/5200') s)
 		OR k.heap_rows <> (SELECT count(*) FROM (SELECT FROM t WHERE k IN (0, 1)
 			ORDER BY $wide <-> (SELECT array_fill(0, '{256}')::vector)) s)});
 my ($steps, $wrong) = (0, '');
@@ -125,7 +129,7 @@ sql('CREATE UNLOGGED TABLE u (LIKE t INCLUDING INDEXES);
 	CREATE INDEX s_words_built ON s USING inverted (words); CHECKPOINT');
 catch_up();
 $standby->restart;
-foreach my $index (qw(t_plain t_keys s_terms s_built s_words s_words_built))
+foreach my $index (qw(t_plain t_keys s_terms s_built s_words s_words_built s_keys))
 {
 	my ($one, $other) = map { file_of($_, $index)->{bytes} } $primary, $standby;
 	ok($one eq $other, "$index: both servers have the same bytes, including the LSNs");

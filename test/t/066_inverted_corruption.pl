@@ -99,7 +99,7 @@ my @cases = (
 		'the length of a pending row',
 		[ part_data => $first, $pending_row + 6, 'S', 16000 ],
 		$all,
-		"block $first: Field \"nterms\" is 16000, $between"
+		"block $first: Field \"size of a row\" is 128000, $between"
 	],
 	[
 		'the order of pending terms',
@@ -279,7 +279,7 @@ sub try_cases
 
 try_cases(@cases);
 
-### BM25 adds frequencies, the sizes of rows, and each segment's total
+### BM25 adds frequencies, the sizes of rows, and words
 
 $definition = 'USING inverted (v)';
 $insert = 'SELECT i, test_lexemes(i, 125) FROM generate_series';
@@ -289,16 +289,17 @@ $node->safe_psql(
 		WHERE schemaname = 'public' \\gexec
 	CREATE TABLE original (id int, v tsvector);
 	CREATE INDEX original_idx ON original $definition;
-	INSERT INTO original $insert(1, 168) i});
+	INSERT INTO original $insert(1, 120) i});
 $file = inverted_file($node, 'original_idx');
 ($root, $rows, $lists) = map { $file->{segments}[0]{$_}[0] } qw(root rows lists);
 $first = $file->{pending}[0];
 $pending_row = $file->meta('first_offset') % HnswPages::PART_SIZE;
 $weights = 4 * $file->part($lists, 'count');
 $ends = $weights + 4 * $file->part($lists, 'npostings');
-my $pending_weights = $pending_row + 8 + 4 * 125;
+my $pending_weights = $pending_row + 16 + 4 * 125;
 my $pending_size = $pending_weights + 4 * 125;
-my $total = 8 * $file->part($root, 'count');
+my ($leaf) = @{ $file->{segments}[0]{dictionary} };
+my @entries = dictionary_entries($file, $leaf);
 
 # A size has the length and then the number of positions. A weight has the frequency and then the
 # length.
@@ -317,9 +318,38 @@ my $npositions = $file->part_data($first, $pending_size + 4, 'L');
 try_cases(
 	[
 		'the number of pending words',
-		[ part_data => $first, $pending_row + 6, 'S', 16000 ],
+		[ part_data => $first, $pending_row + 8, 'L', 600000 ],
 		'check insert query',
-		"block $first: Field \"nterms\" is 16000, $between"
+		"block $first: Field \"nterms\" is 600000, $between"
+	],
+	[
+		'the kind of a pending row',
+		[ part_data => $first, $pending_row + 6, 'S', 3 ],
+		'check insert query',
+		"block $first: Field \"kind\" is 3, but must be 1."
+	],
+	[
+		'the bytes of pending words',
+		[ part_data => $first, $pending_row + 12, 'L', 2000 ],
+		'check insert query',
+		"block $first: Field \"nbytes\" is 2000, but must be N."
+	],
+	[
+		'the length of a pending word',
+		[ part_data => $first, $pending_row + 16, 'l', 5000 ],
+		'check insert query',
+		"block $first: Field \"length of a word\" is 5000, $between"
+	],
+	[
+		'the order of pending words',
+		[ part_data => $first, $pending_size + 8, 'a', 'x' ],
+		'check insert',
+		"block $first: Term 1 is not greater than the one before."
+	],
+	[
+		'another pending word',
+		[ part_data => $first, $pending_size + 8, 'a', 'a' ],
+		'check', "block $first: $other_row"
 	],
 	(   map {
 			my ($place, $block, $at) = @$_;
@@ -375,24 +405,158 @@ try_cases(
 		'search_and_check',
 		"block $rows: Field \"length\" is N, $between"
 	],
-	[
-		'the total length',
-		[ part_data => $root, $total, 'L', 0xFFFFFFFF ],
-		'search_and_check',
-		"block $root: Field \"length\" is 4294967295, but must be N."
-	],
-	[
-		'the total number of positions',
-		[ part_data => $root, $total + 4, 'L', 0xFFFFFFFF ],
-		'search_and_check',
-		"block $root: Field \"npositions\" is 4294967295, but must be N."
-	],
+	(   map {
+			[
+				"the total $_->[0]",
+				[ part_data => $leaf, $entries[ $_->[1] ]{value_at}, 'C', $_->[2] ],
+				'search_and_check',
+				"block $leaf: Field \"total\" is N, but must be N."
+			]
+		} [ 'rows', -3, 0 ],
+		[ 'length', -2, 0xFF ],
+		[ 'number of positions', -1, 0xFF ]),
 	[ 'the id of a root', [ part => $root, 'id', 9 ], 'query', "block $root: $other_id" ],
 	[
 		'the end of a list',
 		[ part_data => $lists, $ends, 'S', 5000 ],
-		'query',
+		'search_and_check',
 		"block $lists: Field \"end\" is 5000, $between"
+	]);
+
+### A dictionary of several pages, with key columns
+
+# Each row has its own words, so that the dictionary is large. Row 1 is null.
+$definition = 'USING inverted (tenant, v)';
+$node->safe_psql(
+	'postgres', qq{
+	SELECT 'DROP TABLE ' || string_agg(tablename, ', ') FROM pg_tables
+		WHERE schemaname = 'public' \\gexec
+	CREATE TABLE original AS SELECT id, id % 2 AS tenant, CASE WHEN id > 1
+			THEN array_to_tsvector(ARRAY['all', 'w' || md5(id::text)]) END AS v
+		FROM generate_series(1, 400) id;
+	CREATE INDEX original_idx ON original $definition});
+$file = inverted_file($node, 'original_idx');
+($root, $lists) = map { $file->{segments}[0]{$_}[0] } qw(root lists);
+my ($top, @leaves) = @{ $file->{segments}[0]{dictionary} };
+cmp_ok(scalar @leaves, '>=', 3, 'the dictionary has several leaves');
+($leaf) = @leaves;
+@entries = dictionary_entries($file, $leaf);
+my @children = dictionary_entries($file, $top);
+my ($key_total) = grep { $_->{text} =~ /^\xFE/ } map { dictionary_entries($file, $_) } @leaves;
+my ($totals_leaf) = grep { (dictionary_entries($file, $_))[-1]{text} =~ /^[\xFE\xFF]/ } @leaves;
+$weights = 4 * $file->part($lists, 'count');
+$numbers = $weights + 4 * $file->part($lists, 'npostings') + 2 * $file->part($lists, 'count');
+
+# The prefix reads all words of the first key.
+%statements = (
+	check => $statements{check},
+	vacuum => 'DELETE FROM T WHERE id > 300; VACUUM (INDEX_CLEANUP on) T',
+	scan => q{SELECT FROM T WHERE tenant = 0
+		ORDER BY v <#> $$k1=1 b=1 mean_length=1 mean_weight=1 'all':1 'w'*:1$$ LIMIT 1});
+$all = 'check scan vacuum';
+my $other_parent = "The page's last term is not the one that its parent has.";
+
+try_cases(
+	[
+		'a segment without a dictionary',
+		[ part => $root, 'next', 0 ],
+		$all, "block $root: Field \"dictionary\" is 0, $between"
+	],
+	[ 'lists as the top', [ part => $root, 'next', $lists ], $all, "block $lists: $other_id" ],
+	[
+		'a leaf as the top',
+		[ part => $root, 'next', $leaf ],
+		'check vacuum', "block $leaf: The dictionary has 1 pages, but must have N."
+	],
+	[
+		'a page that is its own child',
+		[ part_data => $top, $children[0]{value_at}, 'C', $top ],
+		'check scan', "block $top: Field \"level\" is 1, but must be 0."
+	],
+	[
+		'too many levels',
+		[ part_data => $top, 0, 'S', 500 ],
+		$all, "block $top: Field \"level\" is 500, $between"
+	],
+	[
+		'a leaf in two places',
+		[ part_data => $top, $children[1]{value_at}, 'C', $leaf ],
+		'check', "block $leaf: $other_parent"
+	],
+	[
+		'another term in the parent',
+		[ part_data => $top, $children[0]{value_at} - 1, 'a', 'z' ],
+		'check vacuum', "block $leaf: $other_parent"
+	],
+	[
+		'an empty leaf',
+		[ part => $leaf, 'count', 0 ],
+		$all, "block $leaf: Field \"count\" is 0, $between"
+	],
+	[
+		'entries beyond the page',
+		[ part_data => $leaf, 2, 'S', 9000 ],
+		$all, "block $leaf: Field \"size\" is 9000, $between"
+	],
+	[
+		'too few bytes for the entries',
+		[ part_data => $leaf, 2, 'S', $file->part_data($leaf, 2, 'S') - 1 ],
+		'check vacuum', "block $leaf: Field \"offset\" is N, $between"
+	],
+	[
+		'the start of a run',
+		[ part_data => $leaf, 4, 'S', 1 ],
+		$all, "block $leaf: Field \"start\" is 1, but must be 0."
+	],
+	[
+		'dropping more than a term has',
+		[ part_data => $leaf, $entries[1]{at}, 'C', 0xE1 ],
+		$all, "block $leaf: Field \"dropped\" is 14, $between"
+	],
+	[
+		'a term that appends nothing',
+		[ part_data => $leaf, $entries[1]{at}, 'C', 0x10 ],
+		$all, "block $leaf: Field \"appended\" is 0, $between"
+	],
+	[
+		'the order of words',
+		[ part_data => $leaf, $entries[5]{suffix_at}, 'a', ' ' ],
+		$all, "block $leaf: Term 5 is not greater than the one before."
+	],
+	[
+		'an unknown tag',
+		[ part_data => $leaf, $entries[0]{value_at} - 1, 'C', 0 ],
+		$all, "block $leaf: Field \"tag\" is 0, $between"
+	],
+	[
+		'words of rows without a value',
+		[ part_data => $leaf, $entries[0]{value_at} - 1, 'C', 3 ],
+		'check', "block $leaf: Term 1 has row N, which has another kind or key."
+	],
+	[
+		'a row under the wrong key',
+		[ part_data => $lists, $numbers, 'S', 0 ],
+		'check', "block $leaf: Term 1 has row 1, which has another kind or key."
+	],
+	[
+		'a weight in the list of a key',
+		[ part_data => $lists, $weights, 'L', 7 ],
+		'check vacuum', "block $lists: Field \"weight\" is 7, but must be 0."
+	],
+	[
+		'the number of postings of a word',
+		[ part_data => $leaf, $entries[5]{value_at}, 'C', 9 ],
+		'check vacuum', "block $leaf: Field \"number of postings\" is 9, but must be 1."
+	],
+	[
+		'the number of the first term',
+		[ part => $leaves[1], 'next', 7 ],
+		'check vacuum', "block $leaves[1]: Field \"number of a term\" is 7, but must be N."
+	],
+	[
+		'the rows of a key',
+		[ part_data => $totals_leaf, $key_total->{value_at}, 'C', 0x81 ],
+		'check', "block $totals_leaf: Field \"total\" is 129, but must be 200."
 	]);
 
 ### Segments pile up while merges fail. So a small index gets a directory of two pages.

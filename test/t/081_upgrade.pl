@@ -93,7 +93,26 @@ is( sql("SELECT details['segments']::int, details['pending']::int, details['remo
 		FROM hnswc_stats('${_}_idx', true)"),
 	'2|50|9',
 	"$_: the file has segments, pending rows and removed rows"
-) foreach qw(inverted inverted_cosine inverted_bm25);
+) foreach qw(inverted inverted_cosine);
+
+# The index on a tsvector of format 7 has only the hashes of its words.
+my $hashed = "FROM fixtures f WHERE name = 'inverted_bm25'";
+my $weights = q{'k1=1.2 b=0.75 mean_length=50 mean_weight=1 ''w10'':1 ''w21'':2'};
+my $ranking = "SELECT sum(v <#> $weights) FROM (SELECT v FROM inverted_bm25
+	ORDER BY v <#> $weights LIMIT 20) s";
+is(stats('inverted_bm25'), '0|t|t|Run', 'hashed words: hnswc_stats() recommends REINDEX');
+like(
+	messages("SET enable_seqscan = off; $ranking"),
+	qr/^WARNING:  index "inverted_bm25_idx" is not in use .*\nHINT:  REINDEX the index\.$/,
+	'hashed words: a search warns');
+is(messages("SELECT fixture_insert(f, 1001, 1010) $hashed"), '', 'hashed words: inserts work');
+my $ranked = sql($ranking);
+is( messages("REINDEX INDEX CONCURRENTLY inverted_bm25_idx; SELECT fixture_verify(f) $hashed"),
+	'', 'hashed words: REINDEX CONCURRENTLY rebuilds the index');
+is( sql("SET enable_seqscan = off; $ranking; SELECT index FROM hnswc_last_scan()"),
+	"$ranked\ninverted_bm25_idx",
+	'hashed words: the new index has the results of the table');
+$versions{inverted_bm25} = 10;
 
 foreach my $name (@fixtures)
 {

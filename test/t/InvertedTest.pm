@@ -7,7 +7,7 @@ use Exporter 'import';
 use File::Basename;
 use HnswPages;
 use PostgreSQL::Test::Utils;
-our @EXPORT = qw(create_sparse_functions inverted_file);
+our @EXPORT = qw(create_sparse_functions dictionary_entries inverted_file);
 
 # Creates the functions of include/test_sparse.sql, and test_terms().
 sub create_sparse_functions
@@ -25,9 +25,47 @@ sub create_sparse_functions
 			|| array_fill(0::real, ARRAY[dims - n - i % 97]))::sparsevec});
 }
 
+# Returns the entries of a dictionary's page. Each has `text` and `value`, and these offsets in
+# part_data(): `at` of its first byte, `suffix_at` of the bytes that it appends, and `value_at`.
+sub dictionary_entries
+{
+	my ($file, $block) = @_;
+	my $count = $file->part($block, 'count');
+	my $at = 4 + 2 * int(($count + 31) / 32);
+	my $byte = sub { return $file->part_data($block, $at++, 'C') };
+	my $varint = sub {
+		my ($value, $shift, $last) = (0, -7, 0x80);
+		$value |= (($last = $byte->()) & 0x7F) << ($shift += 7) while $last & 0x80;
+		return $value;
+	};
+	my @entries;
+	foreach my $i (0 .. $count - 1)
+	{
+		my %entry = (at => $at, text => $i % 32 ? $entries[-1]{text} : '');
+		my $head = $byte->();
+		my ($dropped, $appended) = map { $_ == 15 ? $varint->() : $_ } $head >> 4, $head & 15;
+		$entry{suffix_at} = $at;
+		$entry{text} = substr($entry{text}, 0, length($entry{text}) - $dropped)
+			. pack('C*', map { $byte->() } 1 .. $appended);
+		$entry{value_at} = $at;
+		$entry{value} = $varint->();
+		push @entries, \%entry;
+	}
+	return @entries;
+}
+
+# Returns the blocks of a dictionary's page and of its descendants, or none for block 0.
+sub dictionary_blocks
+{
+	my ($file, $block) = @_;
+	return () if $block == 0;
+	return $block if $file->part_data($block, 0, 'S') == 0;
+	return $block, map { dictionary_blocks($file, $_->{value}) } dictionary_entries($file, $block);
+}
+
 # Returns the HnswPages of an index, with these further entries, which are lists of blocks:
 # `pending` has the pages of pending rows, and `directory` those of the directory. Each element of
-# `segments` has `root`, `rows` and `lists`.
+# `segments` has `root`, `rows`, `lists` and `dictionary`, which begins with the top page.
 sub inverted_file
 {
 	my ($node, $index) = @_;
@@ -49,7 +87,8 @@ sub inverted_file
 				{
 				root => [$root],
 				rows => [ grep { $file->part($_, 'part') == HnswPages::PART_ROWS } @blocks ],
-				lists => [ grep { $file->part($_, 'part') == HnswPages::PART_LISTS } @blocks ]
+				lists => [ grep { $file->part($_, 'part') == HnswPages::PART_LISTS } @blocks ],
+				dictionary => [ dictionary_blocks($file, $file->part($root, 'next')) ]
 				};
 		}
 	}

@@ -199,7 +199,7 @@ sparsevec_row_terms(const ElementType *type, int dims, const struct varlena *val
 	SparseView vector = sparsevec_query_terms(type, dims, value).vector;
 
 	return (RowTerms){
-		.n = vector.n, .terms = vector.indices, .weights = (const TermWeight *) vector.values};
+		.n = vector.n, .indices = vector.indices, .weights = (const TermWeight *) vector.values};
 }
 
 static RowTerms
@@ -340,7 +340,7 @@ BIT_CLASS(jaccard, METRIC_JACCARD)
 /* Like an inner product, the score has no upper bound, and is 0 for rows without a common term. */
 ELEMENT_SUPPORT(hnsw_tsvector_bm25_support, tsvector_negative_bm25, .id = ELEMENT_TSVECTOR,
 				.metric = METRIC_IP, .type_name = "tsvector", .dims_name = "dimensions",
-				.max_dims = BM25_TERMS, .has_fixed_dims = true, .has_query_type = true,
+				.max_dims = PG_INT32_MAX, .has_fixed_dims = true, .has_query_type = true,
 				.row_terms = tsvector_row_terms, .query_terms = tsvector_query_terms,
 				.distance = tsvector_distance)
 /* clang-format on */

@@ -1,0 +1,178 @@
+/*
+ * inverted_lookup.c: looks up the terms of a query in a segment, for each key of a set.
+ *
+ * The dictionary and the key set skip ahead in turns, so the work depends on the keys that both
+ * have, and not on the size of either.
+ *
+ * Locks: the share lock of one page at a time.
+ */
+#include "postgres.h"
+
+#include "inverted/inverted_segment.h"
+
+typedef struct Lookup
+{
+	InvertedStore *store;
+	const KeySet *keys; /* if it is NULL, the only key is "all keys", which may be empty */
+	bool has_key;
+	DictionaryCursor cursor;
+	char text[TERM_MAX_SIZE]; /* begins with the present key */
+} Lookup;
+
+/* Adjacent entries of a dictionary. */
+typedef struct EntryRange
+{
+	int32 first;
+	int32 last;   /* less than `first` if there are none */
+	double count; /* the sum of theirs */
+} EntryRange;
+
+static void
+begin_lookup(Lookup *lookup, const InvertedSegment *segment, const KeySet *keys)
+{
+	lookup->store = segment->store;
+	lookup->keys = keys;
+	lookup->has_key = false;
+	inverted_dictionary_begin(&lookup->cursor, &segment->dictionary, NULL);
+	memset(lookup->text, keys != NULL ? 0 : ALL_KEYS_BYTE, segment->store->key_size);
+}
+
+/* Advances to the next key of the set that the segment has. At the end, holds no lock. */
+static bool
+next_key(Lookup *lookup)
+{
+	DictionaryCursor *cursor = &lookup->cursor;
+	ByteString key = {lookup->text, lookup->store->key_size};
+	uint8 *bytes = (uint8 *) lookup->text;
+	bool is_first = !lookup->has_key;
+
+	lookup->has_key = true;
+	inverted_dictionary_rewind(cursor);
+	if (lookup->keys == NULL)
+		return is_first;
+	for (bool has_more = (is_first ? key_set_seek : key_set_next)(lookup->keys, bytes);
+		 has_more && inverted_dictionary_seek(cursor, key) && !inverted_is_total(cursor->term.text);
+		 has_more = key_set_seek(lookup->keys, bytes))
+	{
+		inverted_check_term(lookup->store, cursor->reader.block, cursor->term.text);
+		if (bytes_begin_with(cursor->term.text, key))
+			return true;
+		memcpy(bytes, cursor->term.text.data, key.length);
+	}
+	inverted_dictionary_rewind(cursor);
+	return false;
+}
+
+/* Returns the entry with this text, if there is one at the cursor or after it. */
+static EntryRange
+find_entry(DictionaryCursor *cursor, ByteString text)
+{
+	if (!inverted_dictionary_seek(cursor, text) || bytes_compare(cursor->term.text, text) != 0)
+		return (EntryRange){.last = -1};
+	return (EntryRange){cursor->term.number, cursor->term.number, cursor->count};
+}
+
+/* Returns the entries of a query's term under the present key. The positions have to ascend. */
+static EntryRange
+find_query_term(Lookup *lookup, const QueryTerms *query, int position)
+{
+	DictionaryCursor *cursor = &lookup->cursor;
+	ByteString text = inverted_query_term(lookup->store, query, position, lookup->text);
+	EntryRange range = {.last = -1};
+
+	if (text.length == 0)
+		return range;
+	if (!query_term_is_prefix(query, position))
+		return find_entry(cursor, text);
+	inverted_dictionary_rewind(cursor);
+	for (bool has_entry = inverted_dictionary_seek(cursor, text);
+		 has_entry && bytes_begin_with(cursor->term.text, text);
+		 has_entry = inverted_dictionary_next(cursor))
+	{
+		if (range.last < 0)
+			range.first = cursor->term.number;
+		range.last = cursor->term.number;
+		range.count += cursor->count;
+	}
+	return range;
+}
+
+bool
+inverted_visit_terms(const InvertedSegment *segment, const KeySet *keys, const QueryTerms *query,
+					 ListVisitor visit, void *arg)
+{
+	int n = query->vector.n;
+	bool is_valid = true;
+	Lookup lookup;
+	int32 *numbers;
+
+	Assert((keys != NULL) == (segment->store->key_size > 0));
+	if (!segment->store->has_dictionary || n == 0)
+		return inverted_segment_visit_lists(
+			segment, (TermRanges){n, query->vector.indices, query->vector.indices}, visit, arg);
+	numbers = palloc(2 * n * sizeof(int32));
+	begin_lookup(&lookup, segment, keys);
+	while (is_valid && next_key(&lookup))
+	{
+		for (int i = 0; i < n; i++)
+		{
+			EntryRange range = find_query_term(&lookup, query, i);
+
+			numbers[i] = range.first;
+			numbers[n + i] = range.last;
+		}
+		inverted_dictionary_rewind(&lookup.cursor);
+		is_valid = !lookup.cursor.is_reused &&
+				   inverted_segment_visit_lists(segment, (TermRanges){n, numbers, numbers + n},
+												visit, arg);
+	}
+	pfree(numbers);
+	return is_valid && !lookup.cursor.is_reused;
+}
+
+bool
+inverted_visit_kind(const InvertedSegment *segment, const KeySet *keys, TermTag kind,
+					ListVisitor visit, void *arg)
+{
+	InvertedRow row = {.kind = kind};
+	char buffer[TERM_MAX_SIZE];
+	Lookup lookup;
+
+	Assert(keys != NULL);
+	begin_lookup(&lookup, segment, keys);
+	row.key = (const uint8 *) lookup.text;
+	while (next_key(&lookup))
+	{
+		TermWeight weight;
+		EntryRange range = find_entry(
+			&lookup.cursor, inverted_row_term(segment->store, &row, 0, buffer, &weight).text);
+
+		inverted_dictionary_rewind(&lookup.cursor);
+		if (!inverted_segment_visit_lists(segment, (TermRanges){1, &range.first, &range.last},
+										  visit, arg))
+			return false;
+	}
+	return !lookup.cursor.is_reused;
+}
+
+bool
+inverted_add_counts(const InvertedSegment *segment, const KeySet *keys, const QueryTerms *query,
+					double *totals, double *npostings)
+{
+	char buffer[TERM_MAX_SIZE];
+	Lookup lookup;
+
+	begin_lookup(&lookup, segment, keys);
+	while (next_key(&lookup))
+	{
+		for (int i = 0; i < query->vector.n; i++)
+			npostings[i] += find_query_term(&lookup, query, i).count;
+		inverted_dictionary_rewind(&lookup.cursor);
+		for (TotalKind kind = 0; kind < TOTAL_KINDS; kind++)
+			totals[kind] +=
+				find_entry(&lookup.cursor,
+						   inverted_total_term(segment->store, lookup.text, kind, buffer))
+					.count;
+	}
+	return !lookup.cursor.is_reused;
+}

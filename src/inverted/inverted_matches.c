@@ -1,0 +1,203 @@
+/*
+ * inverted_matches.c: counts or lists the rows that have the terms of a query, by one walk.
+ *
+ * Locks: the share lock of one page at a time.
+ */
+#include "postgres.h"
+
+#include "inverted/inverted_matches.h"
+#include "inverted/inverted_walk.h"
+#include "port/pg_bitutils.h"
+#include "type/bm25_terms.h"
+
+typedef struct Counting
+{
+	const KeySet *keys;
+	const QueryTerms *query;
+	WordStatistics *sum;
+	double *in_segment; /* like sum->nmatches; a segment counts only if it is read completely */
+} Counting;
+
+/* InvertedWalk.visit_row */
+static void
+count_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
+{
+	const Counting *counting = walk->arg;
+	const RowTerms *row = &cursor->row.terms;
+	WordStatistics *sum = counting->sum;
+
+	if (!inverted_row_is_among(&cursor->row, TAG_VALUE, counting->keys))
+		return;
+	sum->nrows++;
+	sum->length += row->size.length;
+	sum->npositions += row->size.npositions;
+	for (WordMatch match = WORD_MATCH_START; bm25_next_match(row, counting->query, &match);)
+		sum->nmatches[match.position] += match.end - match.first;
+}
+
+/* InvertedWalk.visit_segment */
+static bool
+count_segment(InvertedWalk *walk, const InvertedSegment *segment)
+{
+	const Counting *counting = walk->arg;
+	WordStatistics *sum = counting->sum;
+	int n = counting->query->vector.n;
+	double totals[TOTAL_KINDS] = {0};
+
+	memset(counting->in_segment, 0, n * sizeof(double));
+	if (!inverted_add_counts(segment, counting->keys, counting->query, totals,
+							 counting->in_segment))
+		return false;
+	sum->nrows += totals[TOTAL_ROWS];
+	sum->length += totals[TOTAL_LENGTH];
+	sum->npositions += totals[TOTAL_POSITIONS];
+	for (int i = 0; i < n; i++)
+		sum->nmatches[i] += counting->in_segment[i];
+	return true;
+}
+
+/* Does a walk of an index with these visitors. */
+static void
+walk_index(Relation index, InvertedWalk walk)
+{
+	InvertedStore store;
+
+	inverted_store_init(&store, index, state_get(index));
+	walk.store = &store;
+	inverted_walk(&walk);
+}
+
+void
+inverted_add_statistics(Relation index, const KeySet *keys, const QueryTerms *query,
+						WordStatistics *sum)
+{
+	Counting counting = {.keys = keys,
+						 .query = query,
+						 .sum = sum,
+						 .in_segment = palloc(query->vector.n * sizeof(double))};
+
+	walk_index(index, (InvertedWalk){.visit_row = count_pending_row,
+									 .visit_segment = count_segment,
+									 .arg = &counting});
+	pfree(counting.in_segment);
+}
+
+typedef struct Listing
+{
+	const KeySet *keys;
+	TermTag kind;
+	const QueryTerms *query; /* NULL: all rows of the kind */
+	bool skips_killed;
+	TidVisitor visit;
+	void *arg;
+	/* A bit for each row of a segment. Has room for any row number, also of a corrupted list. */
+	uint64 marks[SEGMENT_MAX_ROWS / 64];
+} Listing;
+
+/* Returns true if a row has a term of the query. */
+static bool
+has_any_term(const RowTerms *row, const QueryTerms *query)
+{
+	WordMatch match = WORD_MATCH_START;
+
+	if (row->words != NULL)
+		return bm25_next_match(row, query, &match);
+	for (int i = 0, k = 0; i < row->n && k < query->vector.n;)
+	{
+		if (row->indices[i] == query->vector.indices[k])
+			return true;
+		if (row->indices[i] < query->vector.indices[k])
+			i++;
+		else
+			k++;
+	}
+	return false;
+}
+
+/* InvertedWalk.visit_row */
+static void
+list_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
+{
+	const Listing *listing = walk->arg;
+	ItemPointerData tid;
+
+	if (!inverted_row_is_among(&cursor->row, listing->kind, listing->keys) ||
+		!inverted_tid_is_wanted(cursor->tid, listing->skips_killed) ||
+		(listing->query != NULL && !has_any_term(&cursor->row.terms, listing->query)))
+		return;
+	tid = inverted_tid(walk->store, cursor->address.block, cursor->tid);
+	listing->visit(listing->arg, &tid, 1);
+}
+
+/* A ListVisitor. `arg` is Listing.marks. */
+static void
+mark_rows(void *arg, int position, const uint16 *rows, const TermWeight *weights, int n)
+{
+	for (int k = 0; k < n; k++)
+		((uint64 *) arg)[rows[k] / 64] |= UINT64CONST(1) << rows[k] % 64;
+}
+
+/* Returns the first marked row from `row` to end - 1, or else a number that is at least `end`. */
+static inline uint32
+next_marked(const uint64 *marks, uint32 row, uint32 end)
+{
+	for (; row < end; row = TYPEALIGN(64, row + 1))
+		if (marks[row / 64] >> row % 64 != 0)
+			return row + pg_rightmost_one_pos64(marks[row / 64] >> row % 64);
+	return end;
+}
+
+/* InvertedWalk.visit_segment. The visitor gets the TIDs of one row page at a time. */
+static bool
+list_segment(InvertedWalk *walk, const InvertedSegment *segment)
+{
+	Listing *listing = walk->arg;
+	uint64 *marks = listing->marks;
+	uint32 nrows = segment->ref.nrows;
+
+	memset(marks, 0, pages_for(nrows, 64) * sizeof(uint64));
+	if (listing->query != NULL
+			? !inverted_visit_terms(segment, listing->keys, listing->query, mark_rows, marks)
+			: !inverted_visit_kind(segment, listing->keys, listing->kind, mark_rows, marks))
+		return false;
+	for (uint32 row = next_marked(marks, 0, nrows); row < nrows;)
+	{
+		ItemPointerData tids[ROWS_PER_PAGE(false)];
+		RowPage rows;
+		Buffer buffer = inverted_segment_lock_rows(segment, row, &rows);
+		int n = 0;
+
+		if (!BufferIsValid(buffer))
+			return false;
+		for (; row < rows.end; row = next_marked(marks, row + 1, nrows))
+			if (inverted_tid_is_wanted(rows.tids[row - rows.first], listing->skips_killed))
+				tids[n++] =
+					inverted_tid(walk->store, rows.address.block, rows.tids[row - rows.first]);
+		page_unlock(buffer);
+		listing->visit(listing->arg, tids, n);
+	}
+	return true;
+}
+
+static void
+list_rows(Relation index, Listing *listing)
+{
+	walk_index(index, (InvertedWalk){.visit_row = list_pending_row,
+									 .visit_segment = list_segment,
+									 .arg = listing});
+}
+
+void
+inverted_visit_matches(Relation index, const KeySet *keys, const QueryTerms *query,
+					   bool skips_killed, TidVisitor visit, void *arg)
+{
+	list_rows(index, &(Listing){keys, TAG_VALUE, query, skips_killed, visit, arg});
+}
+
+void
+inverted_visit_vectorless(Relation index, const KeySet *keys, bool is_null, bool skips_killed,
+						  TidVisitor visit, void *arg)
+{
+	list_rows(index,
+			  &(Listing){keys, is_null ? TAG_NULL : TAG_ZERO, NULL, skips_killed, visit, arg});
+}
