@@ -14,6 +14,7 @@
  *
  * - Nodes with few links left (`needs_search`). If most neighbors of a node have died, or its
  *   nearest ones, few near nodes link to it. So the node is connected as if it were inserted now.
+ * - Elements to which few links lead (incoming.h). They are counted during the repair.
  * - Unreachable nodes. No reachable node links to them any more, for example because they were
  *   inserted while this run marked the nodes around them as dead. They are found by following all
  *   links from the entry points, with one bit per node, and get a link from a near node.
@@ -30,6 +31,7 @@
 
 #include "commands/vacuum.h"
 #include "compat.h"
+#include "hnsw/graph/incoming.h"
 #include "hnsw/graph/traversal.h"
 #include "miscadmin.h"
 #include "utils/hsearch.h"
@@ -49,8 +51,9 @@ typedef struct Repairer
 	GraphRepair *repair;
 	GraphInsert *insert;
 	GraphProbe *probe;
-	NodeSet live;         /* live nodes of the graphs that have dead ones */
-	NodeSet needs_search; /* those with too few links */
+	NodeSet live;           /* live nodes of the graphs that have dead ones */
+	NodeSet needs_search;   /* those with too few links */
+	IncomingLinks incoming; /* as the last pass of repair_links() has left them */
 } Repairer;
 
 /* Returns the graph of a node if it has dead nodes, else NULL. */
@@ -106,7 +109,7 @@ repair_older(GraphVacuum *vacuum, NodeId element)
 	page_unlock(buffer);
 }
 
-/* Replaces a node's links to dead nodes, if it has any, and counts it for its graph. */
+/* Replaces a node's links to dead nodes, if it has any, and counts it and its links. */
 static void
 repair_node(Repairer *repairer, NodeId node, Slot *slot)
 {
@@ -115,6 +118,8 @@ repair_node(Repairer *repairer, NodeId node, Slot *slot)
 	GraphToRepair *graph = slot_is_live(slot) ? find_graph(vacuum, slot) : NULL;
 	NodeId links[GRAPH_MAX_LINKS];
 	int n = links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, slot->layer), links);
+	GraphStore *store = &vacuum->pages->store;
+	bool has_dead = false;
 
 	if (graph == NULL)
 		return;
@@ -128,11 +133,16 @@ repair_node(Repairer *repairer, NodeId node, Slot *slot)
 	}
 	if (layout->key_offset > 0 && node_set_has(&vacuum->marked.dead, *slot_older(layout, slot)))
 		repair_older(vacuum, node);
-	while (n > 0 && !node_set_has(&vacuum->marked.dead, links[n - 1]))
-		n--;
-	if (n > 0 && graph_repair_node(repairer->repair, repairer->probe, node, slot->layer) &&
-		repairer->repair->needs_search)
-		node_set_add(&repairer->needs_search, node);
+	for (int i = 0; i < n; i++)
+		has_dead |= node_set_has(&vacuum->marked.dead, links[i]);
+	if (has_dead && graph_repair_node(repairer->repair, repairer->probe, node, slot->layer))
+	{
+		if (repairer->repair->needs_search)
+			node_set_add(&repairer->needs_search, node);
+		n = store->neighbors(store, node, slot->layer, slot->generation, links);
+	}
+	if (slot->layer == 0)
+		incoming_count(&repairer->incoming, links, n);
 }
 
 /* Returns true if pages of this kind contain nodes with links. */
@@ -219,6 +229,7 @@ repair_links(Repairer *repairer)
 	size = (uint64) nblocks * vacuum->layout->slots_per_page;
 	node_set_grow(&repairer->live, size);
 	node_set_grow(&repairer->needs_search, size);
+	incoming_reset(&repairer->incoming, size, vacuum->layout->m);
 	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < nblocks; block++)
 		if (block >= vacuum->nblocks || has_nodes(vacuum->blocks[block] & BLOCK_KIND))
 		{
@@ -315,6 +326,28 @@ connect_enclosed(Repairer *repairer)
 	pfree(near_dead.words);
 }
 
+/* Adds links to the elements that have few incoming ones. A search has just linked some of them. */
+static void
+add_incoming_links(Repairer *repairer)
+{
+	GraphVacuum *vacuum = repairer->vacuum;
+	uint64 next = 0;
+	NodeId node;
+
+	while (node_set_next(&repairer->live, &next, &node))
+	{
+		BlockNumber block = node_block(vacuum->layout, node);
+
+		if (!incoming_are_few(&repairer->incoming, node) ||
+			node_set_has(&repairer->needs_search, node) || block >= vacuum->nblocks ||
+			(vacuum->blocks[block] & ~BLOCK_HAS_FREE) != PAGE_ELEMENT)
+			continue;
+		VACUUM_DELAY_POINT();
+		incoming_add(&repairer->incoming, &vacuum->pages->store, node);
+	}
+	pfree(repairer->incoming.counts);
+}
+
 /* TraversalTargets for the live nodes of all layers. `arg` is the GraphVacuum. */
 static int
 live_targets(void *arg, NodeId node, NodeId *targets)
@@ -406,5 +439,6 @@ graph_vacuum_repair(GraphVacuum *vacuum)
 		if (layer >= 0 && graph_probe_node(repairer.probe, node, layer))
 			graph_reconnect(repairer.insert, repairer.probe, node, layer);
 	}
+	add_incoming_links(&repairer);
 	connect_unreached(&repairer);
 }
