@@ -6,6 +6,7 @@
 #include "am/am.h"
 #include "index/column/index_row.h"
 #include "miscadmin.h"
+#include "query/old_version.h"
 #include "storage/sinval.h"
 #include "storage/standby.h"
 #include "utils/inval.h"
@@ -80,6 +81,7 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	row = row_values_create(index, &state->params);
 	left_out = row_values_read(row, heap_tid, values, isnull);
 	row->is_unchanged = indexUnchanged;
+	row->old_tid = old_version_find(heap, indexInfo, heap_tid);
 	if (left_out != 0)
 		leave_out(&reader, heap, left_out);
 	if (left_out == 0 || state->stores_vectorless)
@@ -92,10 +94,10 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 			metapage_set_flag(&reader, META_MIXED_HASHES, true);
 		adds_entry = state->params.kind->insert(heap, index, state, row);
 		/*
-		 * A new version of a row does not count if it shares the old one's entry. indexUnchanged
+		 * A new version of a row does not count if it shares the old one's entry. An UPDATE
 		 * alone is no proof: a trigger may have set the vector, or the row enters a partial index.
 		 */
-		if (left_out == 0 && (adds_entry || !indexUnchanged))
+		if (left_out == 0 && (adds_entry || !(indexUnchanged || ItemPointerIsValid(&row->old_tid))))
 			metapage_count_insert(index, state, heap_tid);
 	}
 	MemoryContextSwitchTo(old);

@@ -104,7 +104,10 @@ extern double graph_build_files(const IndexParams *params, double rows);
 extern Size graph_row_size(const PageLayout *layout);
 /* Allocates the state for the following two functions, in the current context. */
 extern struct GraphRows *graph_rows_create(GraphBuild *build, const Clusters *clusters);
-/* Encodes a row and adds it to build->table. Adds its key to the index if that is new. */
+/*
+ * Encodes a row and adds it to build->table. Adds its key to the index if that is new, and also the
+ * row if it has no vector.
+ */
 extern void graph_rows_add(GraphBuild *build, const IndexRow *row);
 /*
  * Writes the rows of build->table as elements without links, and adds these to build->graphs. May

@@ -68,7 +68,8 @@ graph_check(IndexCheck *common)
 	check_pages(check);
 	check_space(check);
 	check->entry_layer = check->key_columns == NULL ? check_entry(check, NODE_NONE) : -1;
-	check_keys(check);
+	if (check->key_columns != NULL)
+		check_keys(check);
 	check_references(check);
 	check_reachability(check);
 	check_rows(check);

@@ -30,11 +30,11 @@
 
 /* Bits of GraphCheck.marks, which has one byte for each node address. */
 #define MARK_HAS_UPPER 0x01 /* a node one layer higher leads down to it */
-#define MARK_LISTED 0x02    /* list: on its element's chain; element: in its key's list */
+#define MARK_LISTED 0x02    /* list: on its owner's chain; element: in its key's list */
 #define MARK_REACHED 0x04   /* links lead to it from the entry point */
 #define MARK_TO_EXPAND 0x08 /* reached, but its own links have not been followed yet */
 #define MARK_CHOSEN 0x10    /* to be searched for */
-#define MARK_HAD_LIST 0x20  /* element: check_pages() saw duplicates, and left out its own row */
+#define MARK_HAD_LIST 0x20  /* element: check_pages() saw a list, and left out its own row */
 
 /* A copy of a slot, made under its page's lock by check_slot_read(). */
 typedef struct SlotCopy
@@ -46,11 +46,20 @@ typedef struct SlotCopy
 	const char *problem;
 } SlotCopy;
 
-/* Returns the row for a TID in an element or a list of duplicates. */
-static inline IndexedRow
-check_row_of_node(NodeId node, const ItemPointerData *stored)
+/* IndexedRow.slot: where the row was found. */
+typedef enum RowPosition
 {
-	return (IndexedRow){tid_unmarked(stored), .killed = tid_is_killed(stored), .node = node};
+	ROW_OWN,
+	ROW_SECOND,
+	ROW_IN_LIST,
+} RowPosition;
+
+/* Records the row for a TID in an element or a list of duplicates. */
+static inline void
+check_note_tid(IndexCheck *check, NodeId node, RowPosition position, ItemPointerData stored)
+{
+	check_note_row(check,
+				   (IndexedRow){tid_unmarked(&stored), position, tid_is_killed(&stored), node});
 }
 
 /* Buffers for comparing a code with a vector. */
@@ -70,7 +79,7 @@ typedef struct CheckCounts
 	int64 empty_pages;
 	int64 elements; /* live, including those whose own row is gone (SLOT_SHELL) */
 	int64 upper_nodes;
-	int64 duplicates; /* rows in lists of duplicates */
+	int64 duplicates; /* rows with a vector that are not the own row of their element */
 	int64 mapped;     /* elements that the row map finds by their row */
 	int64 dead;
 	int64 free;
@@ -178,6 +187,8 @@ extern void check_pages(GraphCheck *check);
 
 /* Checks all references between slots, and codes against stored vectors. */
 extern void check_references(GraphCheck *check);
+/* Checks the lists of duplicates of an element or key, and marks them with MARK_LISTED. */
+extern void check_lists_of(GraphCheck *check, NodeId owner, PageKind kind);
 
 /* check_codes.c */
 
@@ -208,12 +219,12 @@ extern void check_entry_layer(GraphCheck *check, NodeId node, const Slot *slot);
  */
 extern void check_reachability(GraphCheck *check);
 
-/* check_keys.c: all functions do nothing, or return true, if the index has no key columns */
+/* check_keys.c: only for an index with key columns */
 
 /* Checks all keys and their lists of elements.  Call it after check_pages(). */
 extern void check_keys(GraphCheck *check);
-/* Returns true if an element's key has the values of a row's key columns. */
-extern bool check_row_key(GraphCheck *check, const SlotCopy *element, Datum *values, bool *isnull);
+/* Returns true if a key has the values of a row's key columns, and is for rows of its class. */
+extern bool check_row_key(GraphCheck *check, NodeId key, const IndexRow *row);
 
 /* check_rows.c */
 

@@ -11,12 +11,14 @@ ASSERT_OFFSET(Slot, u, 0);
 ASSERT_OFFSET(Slot, generation, 6);
 ASSERT_OFFSET(Slot, state, 8);
 ASSERT_OFFSET(Slot, layer, 9);
+ASSERT_OFFSET(Slot, second, 10);
 ASSERT_OFFSET(Slot, next, 12);
 
 ASSERT_OFFSET(DuplicateSlot, owner, 0);
 ASSERT_OFFSET(DuplicateSlot, count, 4);
 ASSERT_OFFSET(DuplicateSlot, generation, 6);
 ASSERT_OFFSET(DuplicateSlot, state, 8);
+ASSERT_OFFSET(DuplicateSlot, rows, 9);
 ASSERT_OFFSET(DuplicateSlot, next, 12);
 ASSERT_OFFSET(DuplicateSlot, tids, 16);
 ASSERT_OFFSET(ListEnd, freed, 6);
@@ -25,7 +27,7 @@ ASSERT_OFFSET(KeySlot, entry, 0);
 ASSERT_OFFSET(KeySlot, size, 4);
 ASSERT_OFFSET(KeySlot, generation, 6);
 ASSERT_OFFSET(KeySlot, state, 8);
-ASSERT_OFFSET(KeySlot, layer, 9);
+ASSERT_OFFSET(KeySlot, rows, 9);
 ASSERT_OFFSET(KeySlot, newest, 12);
 ASSERT_OFFSET(KeySlot, count, 16);
 ASSERT_OFFSET(KeySlot, children, 20);
@@ -33,6 +35,8 @@ ASSERT_OFFSET(KeySlot, children, 20);
 StaticAssertDecl(SLOT_UNUSED == 0 && SLOT_LIVE == 1 && SLOT_SHELL == 2 && SLOT_DEAD == 3 &&
 					 SLOT_FREE == 4,
 				 "see docs/FORMAT.md: states of a slot");
+StaticAssertDecl(ROWS_WITH_VECTOR == 0 && ROWS_NULL == 1 && ROWS_ZERO == 2,
+				 "see docs/FORMAT.md: classes of rows");
 
 #define CACHE_LINE 64 /* bytes */
 /*
@@ -104,7 +108,8 @@ page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m
 	layout->vector_size = vector_size;
 	layout->duplicates_per_slot =
 		(layout->slot_size - sizeof(Slot) - sizeof(ListEnd)) / sizeof(ItemPointerData);
-	Assert(layout->duplicates_per_slot > 0);
+	/* an element's first list takes its second row and a new one */
+	Assert(layout->duplicates_per_slot >= 2);
 	layout->m = m;
 	Assert(layout->slot_start + layout->slots_per_page * layout->slot_size <=
 		   BLCKSZ - sizeof(PageTail));

@@ -29,8 +29,8 @@
  * - Searches read live slots without a lock. So these parts of a slot never change between its
  *   allocation and its reuse: layer, and `next` of a node above layer 0. The code is constant until
  *   the slot is freed. The heap TID changes only while the slot is a shell. All other parts are
- *   single aligned words (a link, `next` of an element) or bytes (state, and the bit TID_KILLED of
- *   a TID).
+ *   single aligned words (a link; the 8 bytes of an element with its state and its further rows) or
+ *   bytes (state, and the bit TID_KILLED of a TID).
  * - A page keeps its kind for ever. All slots of element pages are on layer 0, and those of upper
  *   pages are on higher layers.
  * - The vectors of a page's slots are stored one after the other in the vector stream, starting at
@@ -62,7 +62,15 @@ typedef enum SlotState
  */
 #define TID_KILLED 0x8000
 
-StaticAssertDecl(MaxOffsetNumber < TID_KILLED, "no offset has the bit");
+/*
+ * A bit in the offset of an element's own TID, from format 10 on: an UPDATE has given the row a new
+ * vector nearby. It is only a hint, because the UPDATE may be rolled back. See "Obsolete elements"
+ * in src/hnsw/graph/README.
+ */
+#define TID_REPLACED 0x4000
+#define TID_MARKS (TID_KILLED | TID_REPLACED)
+
+StaticAssertDecl(MaxOffsetNumber < TID_REPLACED, "no offset has the bits");
 
 /* Returns true if a TID from a slot is marked as killed. */
 static inline bool
@@ -71,11 +79,11 @@ tid_is_killed(const ItemPointerData *stored)
 	return (stored->ip_posid & TID_KILLED) != 0;
 }
 
-/* Returns a TID from a slot without its mark, as the table knows it. */
+/* Returns a TID from a slot without its marks, as the table knows it. */
 static inline ItemPointerData
 tid_unmarked(const ItemPointerData *stored)
 {
-	return (ItemPointerData){stored->ip_blkid, stored->ip_posid & ~TID_KILLED};
+	return (ItemPointerData){stored->ip_blkid, stored->ip_posid & ~TID_MARKS};
 }
 
 /*
@@ -92,8 +100,11 @@ typedef struct Slot
 	uint16 generation; /* incremented at each reuse of the slot */
 	uint8 state;       /* SlotState */
 	uint8 layer;
-	uint16 reserved; /* 0 */
-	/* element: its first list of duplicates; upper: the same element's node one layer below */
+	uint16 second; /* element: the offset of its second row's TID, or 0; upper: 0 */
+	/*
+	 * Element: the block of that TID, or else its first list of duplicates; see slot_second() and
+	 * slot_list(). Upper: the same element's node one layer below.
+	 */
 	NodeId next;
 } Slot;
 
@@ -109,14 +120,52 @@ typedef union SlotWords
 	uint64 words[2];
 } SlotWords;
 
-/* A slot on a duplicate page: a list of rows whose vectors equal that of an element, the owner. */
+/* Returns the TID of an element's second row, which may have TID_KILLED; invalid if it has none. */
+static inline ItemPointerData
+slot_second(const Slot *slot)
+{
+	return (ItemPointerData){{slot->next >> 16, slot->next & 0xFFFF}, slot->second};
+}
+
+/*
+ * Returns the first list of duplicates of an element or of a key without vectors, or the list that
+ * follows a list. An element with a second row has no list.
+ */
+static inline NodeId
+slot_list(const Slot *slot)
+{
+	return slot->second != 0 ? NODE_NONE : slot->next;
+}
+
+/*
+ * The rows that a key stands for, or that a list has. One value of the key columns may have a key
+ * of each kind, if the index has IndexState.stores_vectorless.
+ */
+typedef enum RowClass
+{
+	ROWS_WITH_VECTOR,
+	ROWS_NULL,
+	ROWS_ZERO, /* under cosine */
+} RowClass;
+
+/* Returns the kind of page on which the owner of a list with such rows is. */
+static inline PageKind
+owner_kind(RowClass rows)
+{
+	return rows == ROWS_WITH_VECTOR ? PAGE_ELEMENT : PAGE_KEY;
+}
+
+/*
+ * A slot on a duplicate page: a list of rows whose vectors equal that of an element, or of rows
+ * without a vector that have the same key. That element or key is the list's owner.
+ */
 typedef struct DuplicateSlot
 {
-	uint32 owner; /* the element; used to detect corruption */
+	uint32 owner;
 	uint16 count; /* number of rows in the list */
 	uint16 generation;
 	uint8 state;     /* not SLOT_SHELL; SLOT_DEAD: its row has moved to the owner */
-	uint8 layer;     /* zero */
+	uint8 rows;      /* RowClass */
 	uint16 reserved; /* zero */
 	NodeId next;     /* the owner's next list, or NODE_NONE */
 	ItemPointerData tids[FLEXIBLE_ARRAY_MEMBER];
@@ -148,6 +197,8 @@ typedef struct ListEnd
 /*
  * A slot on a key page. A key is one value of the key columns, and has a graph of its own. The
  * value follows the struct, in the format of index/column/key_columns.h. A key is never removed.
+ *
+ * A key for rows without a vector has no graph, but lists of duplicates, as a shell has.
  */
 typedef struct KeySlot
 {
@@ -156,9 +207,9 @@ typedef struct KeySlot
 	uint16 size;       /* bytes of the value */
 	uint16 generation; /* always 1 */
 	uint8 state;       /* SLOT_LIVE */
-	uint8 layer;       /* zero */
+	uint8 rows;        /* RowClass */
 	uint16 reserved;   /* zero */
-	/* the element that was added last; slot_older() leads to the others */
+	/* the element that was added last, see slot_older(); without vectors: the first list */
 	NodeId newest;
 	uint32 count;                  /* estimated number of elements */
 	NodeId children[KEY_CHILDREN]; /* keys below this one in the tree, see key_child() */
@@ -167,9 +218,9 @@ typedef struct KeySlot
 StaticAssertDecl(sizeof(KeySlot) == 52, "KeySlot is part of the on-disk format");
 StaticAssertDecl(offsetof(KeySlot, generation) == offsetof(Slot, generation) &&
 					 offsetof(KeySlot, state) == offsetof(Slot, state) &&
-					 offsetof(KeySlot, layer) == offsetof(Slot, layer) &&
-					 offsetof(KeySlot, reserved) == offsetof(Slot, reserved),
-				 "state and generation are shared");
+					 offsetof(KeySlot, reserved) == offsetof(Slot, second) &&
+					 offsetof(KeySlot, newest) == offsetof(Slot, next),
+				 "state, generation and the first list are shared");
 
 /* Minimum room for the value of a key in a slot, in bytes. */
 #define KEY_MIN_ROOM 76

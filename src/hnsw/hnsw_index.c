@@ -18,8 +18,7 @@ graph_index_create(Relation index, ForkNumber fork, const IndexParams *params,
 
 	params_layout(params, &layout);
 	metapage_init(&meta, params, code_params_size(&params->spec));
-	if (code_has_centroids(&params->spec))
-		meta.version = VERSION_CENTROIDS;
+	meta.version = VERSION_SECOND_ROW;
 	meta.code_size = layout.code_size;
 	meta.slot_size = layout.slot_size;
 	meta.slot_start = layout.slot_start;
@@ -47,8 +46,10 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_RANGE(m, GRAPH_MIN_M, GRAPH_MAX_M);
 	META_CHECK_RANGE(ef_construction, GRAPH_MIN_EF_CONSTRUCTION, GRAPH_MAX_EF_CONSTRUCTION);
 	META_CHECK_PAIR(nkeys, key_root);
-	META_CHECK_RANGE(version, HNSWC_MIN_VERSION,
-					 code_has_centroids(spec) ? VERSION_CENTROIDS : VERSION_UNTRAINED);
+	graph->has_second_rows = meta->version >= VERSION_SECOND_ROW;
+	if (!graph->has_second_rows)
+		META_CHECK_RANGE(version, HNSWC_MIN_VERSION,
+						 code_has_centroids(spec) ? VERSION_CENTROIDS : VERSION_UNTRAINED);
 	params_layout(&state->params, layout);
 	META_CHECK_EQUAL(code_size, layout->code_size);
 	META_CHECK_EQUAL(vector_size, layout->vector_size);
@@ -59,7 +60,7 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	state->key_room = meta->nkeys > 0 ? key_room(layout) : 0;
 	graph->quantizer =
 		state_make_quantizer(spec, metapage_read_params(index, meta, code_params_size(spec)));
-	graph->has_list = meta->version >= VERSION_CENTROIDS;
+	graph->has_list = meta->version >= VERSION_CENTROIDS && code_has_centroids(spec);
 	if (graph->has_list)
 		graph_index_add_centroid(state, palloc0(spec->dims * sizeof(float)));
 	/*

@@ -17,6 +17,7 @@ typedef struct GraphState
 	PageLayout layout;
 	Quantizer *quantizer; /* for the codes in the nodes */
 	bool has_list;        /* of centroids that can grow; see node/centroids.c */
+	bool has_second_rows; /* an element's only duplicate is stored in the element itself */
 	BlockNumber key_root; /* 0: the index has no key columns */
 } GraphState;
 

@@ -1,7 +1,9 @@
 /*
  * hnsw_insert.c: adds one row to an hnsw index.
  *
- * This file encodes the vector. graph_insert() searches for its neighbors and links it.
+ * This file encodes the vector. A new version of a row with the same vector joins the element of
+ * the old one, usually without a search. Otherwise graph_insert() searches for its neighbors and
+ * links it.
  *
  * Locks: the insert lock, shared, from before the search until the last link is written. VACUUM
  * waits for it, so that no insert links to an element that is being removed.
@@ -49,43 +51,70 @@ graph_rows(PageStore *pages)
 	return key_word(&pages->reader, pages->key, offsetof(KeySlot, count));
 }
 
+/* Searches for an equal element that takes the row, or else creates and links the new element. */
+static void
+insert_by_search(PageStore *pages, const IndexRow *row, GraphElement *element)
+{
+	const IndexParams *params = &pages->reader.state->params;
+	/* only an equal element must not be missed; other near nodes can replace each other as links */
+	GraphInsert *insert =
+		graph_insert_create(&pages->store, current_ef_construction(pages->reader.rel, params), 1);
+	GraphProbe *probe = graph_probe_create(&pages->store, params->spec.dims);
+
+	graph_probe_vector(probe, row->vector);
+	if (row->is_unchanged && graph_insert_duplicate(insert, &probe->query, element,
+													graph_base_ef_search(pages->store.size)))
+		return;
+	graph_insert_widen(insert, graph_rows(pages));
+	graph_insert(insert, &probe->query, element,
+				 graph_random_layer(params->m, params->layers, seed_row_fraction(&row->tid)));
+	if (insert->is_short && element->base != NODE_NONE)
+		l2_links_add(pages, row->vector, element->base);
+	/* only an old version that stays the nearest neighbor can become part of a cluster of them */
+	if (graph_state(pages->reader.state)->has_second_rows && ItemPointerIsValid(&row->old_tid) &&
+		element->base != NODE_NONE && insert->nlinks[0] > 0)
+		node_mark_replaced(&pages->reader, insert->links[0][0], &row->old_tid);
+}
+
+/* Adds a row with a vector to the graph that the store uses. Returns true if it got an element. */
+static bool
+insert_vector(PageStore *pages, const IndexRow *row)
+{
+	const GraphState *graph = graph_state(pages->reader.state);
+	NewElement stored = {.heap_tid = row->tid};
+	GraphElement element = {.stored = &stored, .base = NODE_NONE};
+
+	element.code = stored.code = encode(graph->quantizer, centroids_choose(pages, row->vector),
+										graph->layout.code_size, row->vector);
+	if (graph->layout.vector_size > 0)
+		element.vector = stored.vector =
+			encode(graph->common.vector_quantizer, 0, graph->layout.vector_size, row->vector);
+	if (!ItemPointerIsValid(&row->old_tid) ||
+		!page_store_absorb_version(pages, &element, &row->old_tid))
+		insert_by_search(pages, row, &element);
+	return element.base != NODE_NONE;
+}
+
 bool
 graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
 {
 	PageStore *pages = page_store_open(index, state);
-	/* only an equal element must not be missed; other near nodes can replace each other as links */
-	GraphInsert *insert =
-		graph_insert_create(&pages->store, current_ef_construction(index, &state->params), 1);
-	GraphProbe *probe = graph_probe_create(&pages->store, state->params.spec.dims);
-	NewElement stored = {.heap_tid = row->tid};
-	GraphElement element = {.stored = &stored, .base = NODE_NONE};
 	KeyProbe key = {0};
-	int layer =
-		graph_random_layer(state->params.m, state->params.layers, seed_row_fraction(&row->tid));
+	bool has_element = false;
 	BlockNumber lock;
 
 	if (state->params.nkeys > 0)
 		key_columns_probe(key_columns_open(index, state), index, row->values, row->isnull, &key);
-	element.code = stored.code =
-		encode(graph_state(state)->quantizer, centroids_choose(pages, row->vector),
-			   graph_state(state)->layout.code_size, row->vector);
-	if (graph_state(state)->layout.vector_size > 0)
-		element.vector = stored.vector =
-			encode(state->vector_quantizer, 0, graph_state(state)->layout.vector_size, row->vector);
-	graph_probe_vector(probe, row->vector);
 	lock = locks_begin_insert(index);
 	if (state->params.nkeys > 0)
-		pages->key = key_make(&pages->reader, &key);
-	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element,
-													  graph_base_ef_search(pages->store.size)))
-	{
-		graph_insert_widen(insert, graph_rows(pages));
-		graph_insert(insert, &probe->query, &element, layer);
-	}
-	if (insert->is_short && element.base != NODE_NONE)
-		l2_links_add(pages, row->vector, element.base);
+		pages->key = key_make(&pages->reader, &key, key_row_class(row));
+	if (row_has_vector(row))
+		has_element = insert_vector(pages, row);
+	else if (!duplicates_add(&pages->reader, pages->key, FIRST_GENERATION, key_row_class(row),
+							 &row->tid))
+		node_corrupted(&pages->reader, pages->key, "The key is not in its first generation.");
 	locks_end_insert(index, lock);
-	if (element.base != NODE_NONE)
+	if (has_element)
 		centroids_vote(pages, row->vector, &row->tid);
-	return element.base != NODE_NONE;
+	return has_element;
 }

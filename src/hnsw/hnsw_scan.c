@@ -451,7 +451,7 @@ graph_start(VectorScan *so)
 	if (graph->keys.columns != NULL)
 	{
 		graph->keys.n = key_find_all(graph->keys.columns, &graph->pages->reader, so->desc->keyData,
-									 so->desc->numberOfKeys, &graph->keys.graphs);
+									 so->desc->numberOfKeys, ROWS_WITH_VECTOR, &graph->keys.graphs);
 		so->is_empty = graph->keys.n == 0;
 		so->nrows = 0;
 		for (int i = 0; i < graph->keys.n; i++)
@@ -483,6 +483,7 @@ const ScanMethods graph_scan_methods = {
 	.start = graph_start,
 	.add_all = graph_add_all,
 	.cost_of_all = graph_cost_of_all,
+	.add_vectorless = full_scan_vectorless,
 	.rerank = rerank_candidates,
 	.read_bounds = rerank_read_bounds,
 	.read_duplicates = rerank_read_duplicates,

@@ -87,6 +87,22 @@ scan_unmark(const VectorScan *so, ItemPointerData *tid)
 	return is_killed && scan_skips_killed(so);
 }
 
+/*
+ * Removes the marks from the rows of an element, and drops those that are skipped. If only the
+ * second row is left, it takes the place of the first.
+ */
+static inline void
+scan_unmark_rows(const VectorScan *so, NodeRow *row)
+{
+	if (scan_unmark(so, &row->second_tid))
+		ItemPointerSetInvalid(&row->second_tid);
+	if (scan_unmark(so, &row->heap_tid) || !ItemPointerIsValid(&row->heap_tid))
+	{
+		row->heap_tid = row->second_tid;
+		ItemPointerSetInvalid(&row->second_tid);
+	}
+}
+
 /* beam_width.c */
 
 /* Returns the cost of a search for `beam_width` candidates in a graph with `rows` elements. */
@@ -135,6 +151,8 @@ extern double row_source_advance(RowSource *source, VectorScan *so);
 
 /* full_scan.c */
 
+/* ScanMethods.add_vectorless */
+extern void full_scan_vectorless(VectorScan *so);
 /* Goes back to the start of the index. */
 extern void full_scan_begin(FullScan *full_scan, VectorScan *so);
 /*

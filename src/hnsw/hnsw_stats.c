@@ -185,7 +185,7 @@ count_nodes(Stats *stats, BlockNumber block, Page page)
 		if (slot->layer > 0)
 			continue;
 		counts->elements++;
-		counts->rows += slot->state == SLOT_LIVE;
+		counts->rows += (slot->state == SLOT_LIVE) + (slot->second != 0);
 		counts->added += block >= stats->state->built_blocks || slot->generation > FIRST_GENERATION;
 		if (stats->sample.codes != NULL)
 			drift_add(stats, slot_code(slot));
@@ -203,7 +203,7 @@ count_duplicates(Stats *stats, BlockNumber block, Page page)
 			(DuplicateSlot *) page_slot(&graph_state(stats->state)->layout, page, i);
 
 		stats->counts.lists += slot->state == SLOT_LIVE;
-		if (slot->state == SLOT_LIVE)
+		if (slot->state == SLOT_LIVE && slot->rows == ROWS_WITH_VECTOR)
 			stats->counts.rows +=
 				Min(slot->count, graph_state(stats->state)->layout.duplicates_per_slot);
 		else
@@ -352,6 +352,11 @@ advise(IndexStats *result, const Stats *stats)
 	if (meta.untrained)
 		stats_advise_reindex(result, "The index was created with too few rows to train its "
 									 "quantizer, so the quantized vectors may be imprecise.");
+	if (meta.nkeys > 0 && !stats->state->stores_vectorless &&
+		(~meta.flags & (META_NO_NULL | META_NO_ZERO)))
+		stats_advise_reindex(result, "The index has the format of an earlier release, so a search "
+									 "does not fill its LIMIT with rows whose vector is null or "
+									 "zero.");
 	if (stats->counts.elements >= MIN_ADVISED_ELEMENTS &&
 		stats->drift > (has_one_bit ? REINDEX_DRIFT_ONE_BIT : REINDEX_DRIFT))
 		stats_advise_reindex(result, "The data has changed considerably since the index was built, "

@@ -6,7 +6,7 @@
  *
  * - Mark: looks up every row. An element without rows becomes dead, and so do its nodes on higher
  *   layers. An element that has lost its own row but has duplicates becomes a shell (SLOT_SHELL).
- *   If it has only one, that becomes its own row.
+ *   If it has only one, that becomes its own row. Lists of duplicates are read after all elements.
  * - Repair: connects the live nodes to which only dead ones lead. Then waits for running inserts;
  *   inserts that start later do not link to dead nodes. Then every live node that links to a dead
  *   one gets a new list of neighbors, and a dead entry point is replaced. After that, no scan that
@@ -18,7 +18,7 @@
  * A run may be interrupted anywhere by an error or a crash. After every change the index is valid.
  * The next run finds the remaining dead nodes and treats them as if it had marked them itself.
  *
- * Memory: one byte per block, seven bits per slot, and the links of dead elements as far as they
+ * Memory: one byte per block, eleven bits per slot, and the links of dead elements as far as they
  * fit into maintenance_work_mem.
  *
  * Locks: one page at a time. No page lock is held while neighbors are selected.
@@ -67,41 +67,66 @@ add_dead(GraphVacuum *vacuum, BlockNumber block, NodeId node, Slot *slot)
 		*graph = (GraphToRepair){.key = key, .top = NODE_NONE, .top_layer = -1};
 }
 
+/* Returns true if a row with a vector was deleted, and counts it as removed or as remaining. */
+static bool
+count_row(GraphVacuum *vacuum, BlockNumber block, ItemPointerData tid)
+{
+	bool is_gone = row_is_gone(vacuum, block, tid);
+
+	vacuum->stats->tuples_removed += is_gone;
+	vacuum->stats->num_index_tuples += !is_gone;
+	return is_gone;
+}
+
 /*
- * Determines the new state of a node and adds a change to the edit. An element whose lists of
- * duplicates will all become empty is marked as a shell here; settle_shell() marks it as dead
- * later. An upper node dies with its element.
+ * Adds the removal of the deleted rows in a live element's own slot to the edit. Returns the
+ * element's state after the edit. An element whose lists of duplicates will all become empty is
+ * marked as a shell here; settle_shell() marks it as dead later.
  */
+static SlotState
+prune_element(GraphVacuum *vacuum, PageEdit *edit, BlockNumber block, Slot *slot)
+{
+	ItemPointerData second = slot_second(slot);
+	bool has_own = slot->state == SLOT_LIVE && !count_row(vacuum, block, slot->u.heap_tid);
+	bool has_second = slot->second != 0 && !count_row(vacuum, block, second);
+	SlotState state = slot_list(slot) != NODE_NONE ? SLOT_SHELL : SLOT_DEAD;
+
+	if (has_own || has_second)
+		state = SLOT_LIVE;
+	/* the UPDATE may have been rolled back */
+	if (has_own && (slot->u.heap_tid.ip_posid & TID_REPLACED))
+		edit_set(edit, 0, &slot->u.heap_tid.ip_posid, slot->u.heap_tid.ip_posid & ~TID_REPLACED);
+	if (!has_own && has_second)
+		duplicates_edit_own(edit, slot, &second);
+	else if (state != slot->state || (slot->second != 0 && !has_second))
+		duplicates_edit_state(edit, slot, state);
+	return state;
+}
+
+/* Adds the changes of a node to the edit, and records it. An upper node dies with its element. */
 static void
 mark_node(GraphVacuum *vacuum, PageEdit *edit, BlockNumber block, NodeId node, Slot *slot)
 {
 	uint8 state = slot->state;
 
-	if (slot->layer > 0)
-	{
-		if (slot_is_live(slot) && node_set_has(&vacuum->marked.dead, slot_base(slot)))
-			state = SLOT_DEAD;
-	}
-	else
-	{
-		if (state == SLOT_LIVE && row_is_gone(vacuum, block, slot->u.heap_tid))
-		{
-			state = SLOT_SHELL;
-			vacuum->stats->tuples_removed += 1;
-		}
-		if (state == SLOT_SHELL && slot->next == NODE_NONE)
-			state = SLOT_DEAD;
-		if (state == SLOT_LIVE)
-			vacuum->stats->num_index_tuples += 1;
-		if (state == SLOT_SHELL)
-			node_set_add(&vacuum->pruned, node);
-	}
-	if (state != slot->state)
-		edit_set(edit, 0, &slot->state, state);
+	if (slot_is_live(slot) && slot->layer == 0)
+		state = prune_element(vacuum, edit, block, slot);
+	else if (slot_is_live(slot) && node_set_has(&vacuum->marked.dead, slot_base(slot)))
+		edit_set(edit, 0, &slot->state, state = SLOT_DEAD);
+	if (state == SLOT_SHELL)
+		node_set_add(&vacuum->pruned, node);
 	if (state == SLOT_DEAD)
 		add_dead(vacuum, block, node, slot);
 	else if (slot_is_live(slot))
 		node_set_add(&vacuum->marked.live, node);
+}
+
+/* Records that a page has free slots, or slots to free. The next run frees those of a new page. */
+static void
+note_free_slots(GraphVacuum *vacuum, BlockNumber block, PageKind kind)
+{
+	if (block < vacuum->nblocks)
+		vacuum->blocks[block] = kind | BLOCK_HAS_FREE;
 }
 
 /* Removes the deleted rows of a list of duplicates, and moves the others to its start. */
@@ -113,7 +138,7 @@ prune_list(GraphVacuum *vacuum, PageEdit *edit, BlockNumber block, DuplicateSlot
 
 	/* left by an interrupted run */
 	if (list->state == SLOT_DEAD)
-		vacuum->blocks[block] |= BLOCK_HAS_FREE;
+		note_free_slots(vacuum, block, PAGE_DUPLICATE);
 	if (list->state != SLOT_LIVE)
 		return;
 	if (list->count > layout->duplicates_per_slot)
@@ -130,20 +155,20 @@ prune_list(GraphVacuum *vacuum, PageEdit *edit, BlockNumber block, DuplicateSlot
 					   RelationGetNumberOfBlocks(vacuum->info->index));
 	for (int i = 0; i < list->count; i++)
 	{
-		if (row_is_gone(vacuum, block, list->tids[i]))
+		/* the statistics count only rows with a vector */
+		if ((list->rows == ROWS_WITH_VECTOR ? count_row : row_is_gone)(vacuum, block,
+																	   list->tids[i]))
 			continue;
 		if (left < i)
 			edit_write(edit, 0, &list->tids[left], &list->tids[i], sizeof(ItemPointerData));
 		left++;
 	}
-	vacuum->stats->num_index_tuples += left;
-	vacuum->stats->tuples_removed += list->count - left;
 	if (left < list->count)
 		edit_set(edit, 0, &list->count, left);
 	if (left == 0)
 	{
 		node_set_add(&vacuum->pruned, list->owner);
-		vacuum->blocks[block] |= BLOCK_HAS_FREE;
+		note_free_slots(vacuum, block, PAGE_DUPLICATE);
 	}
 }
 
@@ -171,7 +196,7 @@ mark_page(GraphVacuum *vacuum, BlockNumber block, Buffer buffer)
 		edit_commit(&edit);
 	edit_free(&edit);
 	if (page_tail(page)->nfree > 0)
-		vacuum->blocks[block] |= BLOCK_HAS_FREE;
+		note_free_slots(vacuum, block, page_tail(page)->kind);
 }
 
 /*
@@ -203,8 +228,8 @@ skip_vectors(GraphVacuum *vacuum, BlockNumber block, const PageTail *tail)
 }
 
 /*
- * Records the kind of a block, and marks its dead elements or deleted duplicates. Upper nodes are
- * marked later, when all dead elements are known.
+ * Records the kind of a block, and marks its dead elements. Lists of duplicates are pruned later,
+ * and upper nodes are marked when all dead elements are known.
  */
 static void
 mark_block(GraphVacuum *vacuum, BlockNumber block)
@@ -220,60 +245,89 @@ mark_block(GraphVacuum *vacuum, BlockNumber block)
 		 * The server stopped after extending the file and before writing the page. An insert may
 		 * use it before links are repaired, so it stays a PAGE_ELEMENT, as all blocks are at first.
 		 */
+		vacuum->blocks[block] |= BLOCK_WAS_EMPTY;
 		page_unlock(buffer);
 		return;
 	}
 	kind = page_kind(vacuum->info->index, block, page);
 	vacuum->blocks[block] = kind < PAGE_NODE_KINDS ? kind : BLOCK_OTHER;
 	if (kind == PAGE_ELEMENT)
+	{
 		skip_vectors(vacuum, block, tail);
-	if (kind == PAGE_ELEMENT || kind == PAGE_DUPLICATE)
 		mark_page(vacuum, block, buffer);
+	}
 	page_unlock(buffer);
 }
 
-/* Raises ERRCODE_INDEX_CORRUPTED if a list must not be on an element's chain. */
+/*
+ * Removes the deleted rows from all lists of duplicates. An insert may have moved a deleted second
+ * row to a list before this run read its element. So the lists are read after all elements, and
+ * include those on pages that have been added or initialized meanwhile.
+ */
 static void
-verify_list(GraphVacuum *vacuum, NodeId element, NodeId node, const DuplicateSlot *list)
+prune_lists(GraphVacuum *vacuum)
+{
+	BlockNumber nblocks = RelationGetNumberOfBlocks(vacuum->info->index);
+
+	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < nblocks; block++)
+	{
+		Buffer buffer;
+		Page page;
+
+		if (block < vacuum->nblocks && vacuum->blocks[block] != PAGE_DUPLICATE &&
+			!(vacuum->blocks[block] & BLOCK_WAS_EMPTY))
+			continue;
+		VACUUM_DELAY_POINT();
+		buffer = reader_lock_any(vacuum->reader, block, BUFFER_LOCK_EXCLUSIVE);
+		page = BufferGetPage(buffer);
+		if (!PageIsNew(page) && page_kind(vacuum->info->index, block, page) == PAGE_DUPLICATE)
+			mark_page(vacuum, block, buffer);
+		page_unlock(buffer);
+	}
+}
+
+/* Raises ERRCODE_INDEX_CORRUPTED if a list must not be on an owner's chain. */
+static void
+verify_list(GraphVacuum *vacuum, NodeId owner, NodeId node, const DuplicateSlot *list)
 {
 	const PageLayout *layout = vacuum->layout;
 
 	if (list->state != SLOT_LIVE)
 		node_corrupted(vacuum->reader, node, "The duplicate list has state %d, but must be live.",
 					   list->state);
-	if (list->owner != element)
+	if (list->owner != owner)
 		node_corrupted(vacuum->reader, node,
 					   "The duplicate list belongs to block %u, slot %u, but is on the "
 					   "chain of block %u, slot %u.",
-					   NODE_FORMAT_ARGS(layout, list->owner), NODE_FORMAT_ARGS(layout, element));
+					   NODE_FORMAT_ARGS(layout, list->owner), NODE_FORMAT_ARGS(layout, owner));
 }
 
 /*
- * Removes empty lists of duplicates from an element's chain. The first list may get a new row as
- * long as the element is not locked; the others are changed by vacuum only.
+ * Removes empty lists of duplicates from the chain of an owner, which is on a page of this kind.
+ * The first list may get a new row as long as the owner is not locked; the others are changed by
+ * vacuum only.
  */
 static void
-unlink_empty_lists(GraphVacuum *vacuum, NodeId element)
+unlink_empty_lists(GraphVacuum *vacuum, NodeId owner, PageKind kind)
 {
-	NodeId at = element; /* the element, or the last list that is not empty */
+	NodeId at = owner; /* the owner, or the last list that is not empty */
 	NodeId next;
 	ChainGuard guard = {NODE_NONE};
 
 	do
 	{
 		Slot *slot;
-		Buffer buffer =
-			node_lock_slot(vacuum->reader, at, at == element ? PAGE_ELEMENT : PAGE_DUPLICATE,
-						   BUFFER_LOCK_EXCLUSIVE, &slot);
+		Buffer buffer = node_lock_slot(vacuum->reader, at, at == owner ? kind : PAGE_DUPLICATE,
+									   BUFFER_LOCK_EXCLUSIVE, &slot);
 
-		next = slot_is_live(slot) ? slot->next : NODE_NONE;
+		next = slot_is_live(slot) ? slot_list(slot) : NODE_NONE;
 		if (next != NODE_NONE)
 		{
 			DuplicateSlot *list;
 			Buffer list_buffer = node_pin(vacuum->reader, next, PAGE_DUPLICATE, (Slot **) &list);
 
 			chain_guard(&guard, vacuum->reader, next, "duplicate lists");
-			verify_list(vacuum, element, next, list);
+			verify_list(vacuum, owner, next, list);
 			if (list->count == 0)
 				edit_field(vacuum->reader, buffer, &slot->next, list->next);
 			else
@@ -311,9 +365,7 @@ settle_shell(GraphVacuum *vacuum, NodeId element)
 		if (list->next == NODE_NONE && list->count == 1)
 		{
 			duplicates_promote(vacuum->reader, buffer, slot, list_buffer, list);
-			/* a list on a page that was added during this run is freed by the next one */
-			if (block < vacuum->nblocks)
-				vacuum->blocks[block] = PAGE_DUPLICATE | BLOCK_HAS_FREE;
+			note_free_slots(vacuum, block, PAGE_DUPLICATE);
 		}
 		page_unlock(list_buffer);
 	}
@@ -340,10 +392,14 @@ vacuum_mark(GraphVacuum *vacuum)
 		page_store_read_ahead(vacuum->pages, NULL, block);
 		mark_block(vacuum, block);
 	}
+	prune_lists(vacuum);
 	while (node_set_next(&vacuum->pruned, &next, &node))
 	{
-		unlink_empty_lists(vacuum, node);
-		settle_shell(vacuum, node);
+		bool is_key = vacuum->blocks[node_block(vacuum->layout, node)] == PAGE_KEY;
+
+		unlink_empty_lists(vacuum, node, is_key ? PAGE_KEY : PAGE_ELEMENT);
+		if (!is_key)
+			settle_shell(vacuum, node);
 	}
 	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < vacuum->nblocks; block++)
 		if (vacuum->blocks[block] == PAGE_UPPER)

@@ -11,10 +11,11 @@
 #include "hnsw/graph/dead_nodes.h"
 #include "hnsw/node/node.h"
 
-/* GraphVacuum.blocks contains the kind of each page, and a flag. */
+/* GraphVacuum.blocks contains the kind of each page, and flags. */
 #define BLOCK_KIND 0x0F
-#define BLOCK_OTHER 0x0F    /* not a node page */
-#define BLOCK_HAS_FREE 0x10 /* has free slots, or slots to be freed */
+#define BLOCK_OTHER 0x0F     /* not a node page */
+#define BLOCK_HAS_FREE 0x10  /* has free slots, or slots to be freed */
+#define BLOCK_WAS_EMPTY 0x20 /* was not initialized when it was read first */
 
 /* One vacuum run over an index. */
 typedef struct GraphVacuum
@@ -29,7 +30,7 @@ typedef struct GraphVacuum
 	BlockNumber nblocks; /* size of the file when the run started */
 	uint8 *blocks;
 	DeadNodes marked;       /* includes the dead nodes that an interrupted run has left */
-	NodeSet pruned;         /* shells, and elements with empty lists of duplicates */
+	NodeSet pruned;         /* shells, and the owners of empty lists of duplicates */
 	struct HTAB *to_repair; /* hash table of GraphToRepair */
 } GraphVacuum;
 

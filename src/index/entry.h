@@ -28,12 +28,28 @@ typedef struct ChainGuard
 	uint64 limit; /* replace `remembered` after this number of steps */
 } ChainGuard;
 
+/* The rows of an element at one moment. It has a second row, or lists of duplicates, or neither. */
+typedef struct NodeRow
+{
+	ItemPointerData heap_tid;   /* invalid if the element's own row was deleted */
+	ItemPointerData second_tid; /* invalid if there is none */
+	NodeId duplicates;          /* first list of duplicates, or NODE_NONE */
+} NodeRow;
+
+/* Returns true if an element has further rows than its own. */
+static inline bool
+node_row_is_shared(const NodeRow *row)
+{
+	return row->duplicates != NODE_NONE || ItemPointerIsValid(&row->second_tid);
+}
+
 /* A position in an element's lists of duplicates. May be kept as long as the scan's snapshot. */
 typedef struct DuplicateCursor
 {
 	NodeId owner;
 	NodeId list;             /* the next list to read, or NODE_NONE */
 	ItemPointerData own_row; /* the owner's row, read together with its first list; or invalid */
+	bool owner_is_key;       /* the lists have the rows without a vector of a key */
 	ChainGuard guard;
 
 	/* Only during recovery, when the cursor may have to restart at the owner: */

@@ -32,6 +32,8 @@
 #define VERSION_CENTROIDS 9
 /* The first version in which an index with key columns stores the rows without a vector. */
 #define VERSION_VECTORLESS 10
+/* The first version in which an element of a graph may have a second row. */
+#define VERSION_SECOND_ROW 10
 #define HNSWC_META_BLOCK 0
 
 /*

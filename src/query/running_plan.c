@@ -276,6 +276,12 @@ running_offset(const ScanNodes *nodes)
 												 : nodes->limit->count - nodes->page->count);
 }
 
+EState *
+running_estate(void)
+{
+	return running.query != NULL ? running.query->estate : NULL;
+}
+
 double
 running_fetched_rows(void)
 {

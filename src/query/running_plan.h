@@ -65,6 +65,9 @@ extern double running_limit(const ScanNodes *nodes);
 /* Returns the OFFSET of the Limit node above a scan, or 0 if there is none. */
 extern double running_offset(const ScanNodes *nodes);
 
+/* Returns the executor's state of the innermost running query; NULL if there is none. */
+extern EState *running_estate(void);
+
 /* Returns the number of rows that a cursor is fetching now; ALL_ROWS for other queries. */
 extern double running_fetched_rows(void);
 

@@ -55,6 +55,7 @@ results_add(ScanResults *results, NodeId element, double dist, const ItemPointer
 	Assert(element != NODE_NONE || (duplicates == NODE_NONE && ItemPointerIsValid(heap_tid)));
 	result->dist = isnan(dist) ? INFINITY : dist;
 	result->heap_tid = *heap_tid;
+	ItemPointerSetInvalid(&result->second_tid);
 	result->element = element;
 	result->duplicates = duplicates;
 	result->is_bound = result->is_tested = false;
@@ -162,9 +163,10 @@ results_take(ScanResults *results)
 	results->last_dist = result.dist;
 	results->last_is_tested = result.is_tested;
 	results->next_tid = 0;
-	results->ntids = ItemPointerIsValid(&result.heap_tid);
-	results->own_tid = result.heap_tid;
-	results->tids = &results->own_tid;
+	results->ntids = ItemPointerIsValid(&result.heap_tid) + ItemPointerIsValid(&result.second_tid);
+	results->own_tids[0] = result.heap_tid;
+	results->own_tids[1] = result.second_tid;
+	results->tids = results->own_tids;
 	results->place = (RowPlace){result.element};
 	results->duplicates = (DuplicateCursor){result.element, result.duplicates, result.heap_tid};
 	return results->ntids > 0 || result.duplicates != NODE_NONE;

@@ -35,6 +35,7 @@ typedef struct ScanResult
 	double dist; /* value of the distance operator, squared for L2; INFINITY for NaN */
 	/* the first row; invalid if it is deleted, though duplicates may remain */
 	ItemPointerData heap_tid;
+	ItemPointerData second_tid; /* see NodeRow */
 	NodeId element;    /* the row's graph node; NODE_NONE if the row did not come from one */
 	NodeId duplicates; /* first list of further rows with an equal vector, or NODE_NONE */
 	bool is_bound;     /* `dist` is only a lower bound: the exact vector has not been read */
@@ -63,8 +64,8 @@ typedef struct ScanResults
 	bool last_is_tested; /* the last result taken is known to be visible and to pass the filter */
 
 	/* the rows of the last result taken, which results_next_row() returns one by one */
-	ItemPointerData own_tid;
-	const ItemPointerData *tids; /* points to own_tid, or to further rows with an equal vector */
+	ItemPointerData own_tids[2];
+	const ItemPointerData *tids; /* points to own_tids, or to further rows with an equal vector */
 	int ntids;
 	int next_tid;
 	RowPlace place;             /* the place in the index that `tids` was read from */
@@ -102,6 +103,24 @@ extern void results_reset(ScanResults *results);
  */
 extern ScanResult *results_add(ScanResults *results, NodeId element, double dist,
 							   const ItemPointerData *heap_tid, NodeId duplicates);
+
+/* Like results_add(), for all rows of a graph node. A second row needs a first one. */
+static inline ScanResult *
+results_add_element(ScanResults *results, NodeId element, double dist, const NodeRow *row)
+{
+	ScanResult *result = results_add(results, element, dist, &row->heap_tid, row->duplicates);
+
+	Assert(ItemPointerIsValid(&row->heap_tid) || !ItemPointerIsValid(&row->second_tid));
+	result->second_tid = row->second_tid;
+	return result;
+}
+
+/* Returns the rows of a result. */
+static inline NodeRow
+results_rows_of(const ScanResult *result)
+{
+	return (NodeRow){result->heap_tid, result->second_tid, result->duplicates};
+}
 
 /* Returns the nearest result, or NULL if there is none. */
 static inline ScanResult *

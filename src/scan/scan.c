@@ -529,7 +529,7 @@ search_ahead(VectorScan *so)
 		if (ItemPointerIsValid(&nearest->heap_tid) &&
 			(nearest->is_tested || rows_test(so, (RowPlace){nearest->element}, &nearest->heap_tid)))
 			results_hold(results);
-		else if (nearest->duplicates == NODE_NONE)
+		else if (nearest->duplicates == NODE_NONE && !ItemPointerIsValid(&nearest->second_tid))
 			results_skip(results);
 		else
 			break;

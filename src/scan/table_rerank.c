@@ -198,13 +198,14 @@ rows_rerank_row(VectorScan *so, const ItemPointerData *tid)
 }
 
 void
-rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
-					NodeId duplicates)
+rows_rerank_element(VectorScan *so, NodeId element, NodeRow row)
 {
-	DuplicateCursor cursor = {element, duplicates, *heap_tid};
+	DuplicateCursor cursor = {element, row.duplicates, row.heap_tid};
 
-	if (ItemPointerIsValid(heap_tid))
-		rerank_row(so, FROM_INDEX, element, (RowPlace){element}, heap_tid);
+	if (ItemPointerIsValid(&row.heap_tid))
+		rerank_row(so, FROM_INDEX, element, (RowPlace){element}, &row.heap_tid);
+	if (ItemPointerIsValid(&row.second_tid))
+		rerank_row(so, FROM_INDEX, element, (RowPlace){element}, &row.second_tid);
 	while (cursor.list != NODE_NONE)
 	{
 		RowPlace place = {cursor.list, true};
@@ -230,7 +231,7 @@ rows_rerank_bounds(VectorScan *so)
 		if (ItemPointerIsValid(&bounds[i].heap_tid))
 			internals_prefetch_tuple(so, &bounds[i].heap_tid);
 	for (int i = 0; i < n; i++)
-		rows_rerank_element(so, bounds[i].element, &bounds[i].heap_tid, bounds[i].duplicates);
+		rows_rerank_element(so, bounds[i].element, results_rows_of(&bounds[i]));
 }
 
 /*

@@ -78,11 +78,9 @@ extern void rows_drop_prechecked(VectorScan *so);
 extern bool rows_rerank_row(VectorScan *so, const ItemPointerData *tid);
 /*
  * Re-ranks the rows of one element by their vectors in the table, and adds them to so->results.
- * `heap_tid` is its first row, and `duplicates` its list of further rows. Rows with toasted vectors
- * are added only by the next rows_end_batch().
+ * Rows with toasted vectors are added only by the next rows_end_batch().
  */
-extern void rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
-								NodeId duplicates);
+extern void rows_rerank_element(VectorScan *so, NodeId element, NodeRow row);
 /*
  * Computes the exact distance of the nearest result, which so far has only a lower bound. Includes
  * further results that the LIMIT needs, so that their reads overlap, unless the scan is lazy

@@ -104,15 +104,15 @@ $reader->query_safe('COMMIT');
 $reader->quit;
 
 # Without dead nodes there is no repair. VACUUM waits before it frees lists for immediate reuse.
-foreach my $case ([ 'promoted', 'id <= 200', 200 ], [ 'emptied', 'id > 200', 0 ])
+foreach my $case ([ 'promoted', 'id <= 300', 100 ], [ 'emptied', 'id > 100', 0 ])
 {
 	my ($table, $deleted, $ndead) = @$case;
-	create_and_delete($table, 'test_vector(id % 200, 8)', $deleted);
+	create_and_delete($table, 'test_vector(id % 100, 8)', $deleted);
 	like(vacuum_during_insert($table, 0, 'READ COMMITTED'),
 		qr/canceling/, "$table lists: VACUUM waits");
 	is(slots($table), "$ndead|0", "$table lists: none is freed");
 	$node->safe_psql('postgres', "VACUUM $table");
-	is(slots($table), '0|200', "$table lists: the next VACUUM frees them");
+	is(slots($table), '0|100', "$table lists: the next VACUUM frees them");
 }
 $inserter->quit;
 
@@ -207,8 +207,9 @@ is(rows_match($node, 't', '<->'), '0 missed, 0 too many, 0 twice', 'all rows onc
 
 create_hold_page($node);
 
-# In r, key 0 has many elements, with a list of duplicates. Key 1 has one element, on the first page
-# of elements, which is full. Key 2 has none. Neither has the index of e, which has no keys.
+# In r, key 0 has many elements, with second rows or a list of duplicates. Key 1 has one element, on
+# the first page of elements, which is full. Key 2 has none. Neither has the index of e, which has
+# no keys.
 $node->safe_psql(
 	'postgres', q{
 	CREATE TABLE r (k int, v vector(2));
@@ -216,7 +217,7 @@ $node->safe_psql(
 	CREATE INDEX r_idx ON r USING hnsw (k, v vector_l2_ops) WITH (bits = 32);
 	CREATE INDEX e_idx ON e USING hnsw (v vector_l2_ops) WITH (bits = 32);
 	INSERT INTO r VALUES (1, '[0,0]'), (2, '[0,0]');
-	INSERT INTO r SELECT 0, ARRAY[i % 100, 0]::vector FROM generate_series(0, 100) i;
+	INSERT INTO r SELECT 0, ARRAY[i % 100, 0]::vector FROM generate_series(0, 200) i;
 	INSERT INTO e VALUES (0, '[0,0]');
 	DELETE FROM r WHERE k = 2;
 	DELETE FROM e;
@@ -247,6 +248,8 @@ race('the same neighbor', 'r', HnswPages::ELEMENT, inserts('r', 1, 1, -1));
 race('the entry point of a key', 'r', HnswPages::KEY, inserts('r', 2, 1, 2));
 race('the entry point', 'e', HnswPages::ELEMENT, inserts('e', 0, 1, 2));
 race('the first list of duplicates', 'r', HnswPages::DUPLICATE, inserts('r', 0, 99, 99));
+race('the first list of null vectors',
+	'r', HnswPages::DUPLICATE, ('INSERT INTO r VALUES (0, NULL)') x 2);
 $node->safe_psql('postgres', q{DELETE FROM r WHERE k = 0 AND v = '[1,0]'});
 race('a duplicate of a dying element', 'r', HnswPages::DUPLICATE, inserts('r', 0, 1), 'VACUUM r');
 

@@ -32,24 +32,24 @@ my $vacuum = 'VACUUM (INDEX_CLEANUP on, TRUNCATE off) t';
 my $by_distance = 'SELECT id FROM t WHERE n >= 0 ORDER BY v <-> test_vector(0, 32)';
 my @indexes = ('(v vector_l2_ops) WITH (rerank = table)', '(v vector_l2_ops)');
 
-### The search for the old version is short
+### The old version's element is found without a search, or else with a short one
 
-# Returns the number of buffers that an UPDATE of 200 rows reads.
+# Returns the number of buffers that a statement reads for 200 rows.
 sub buffers_of
 {
-	my ($change) = @_;
-	my $plan = sql("BEGIN; EXPLAIN (ANALYZE, BUFFERS) UPDATE t SET $change WHERE id <= 200; ABORT");
+	my ($statement) = @_;
+	my $plan = sql("BEGIN; EXPLAIN (ANALYZE, BUFFERS) $statement WHERE id <= 200; ABORT");
 	sql($vacuum);
 	return $plan =~ /Buffers: shared hit=(\d+)/ ? $1 : die $plan;
 }
 
 create(5000, '(v vector_l2_ops) WITH (ef_construction = 128)');
-my $other_column = buffers_of('n = 1');
-my $equal_vector = buffers_of('n = 1, v = v');
-my $new_vector = buffers_of('n = 1, v = test_vector(-id, 32)');
-note "buffers: $other_column, $equal_vector, $new_vector";
+my $update_of_n = buffers_of('UPDATE t SET n = 1, v = v');
+my $equal_vector = buffers_of('INSERT INTO t SELECT * FROM t');
+my $new_vector = buffers_of('UPDATE t SET n = 1, v = test_vector(-id, 32)');
+note "buffers: $update_of_n, $equal_vector, $new_vector";
 cmp_ok($equal_vector, '<', $new_vector / 3, 'an insert stops when it finds an equal vector');
-cmp_ok($other_column, '<', 0.9 * $equal_vector, 'it is faster if the vector was not assigned');
+cmp_ok($update_of_n, '<', $equal_vector / 5, 'an UPDATE does not search');
 
 ### Only equal vectors are duplicates
 
@@ -67,7 +67,10 @@ foreach my $index (@indexes)
 {
 	create(2000, $index);
 	my $size = sql(q{SELECT pg_relation_size('t_idx')});
-	sql(join ';', map { "UPDATE t SET n = 1 WHERE id % 20 = $_; $vacuum" } 0 .. 19);
+	sql("UPDATE t SET n = 0; $vacuum;" x 3);
+	cmp_ok(sql(q{SELECT pg_relation_size('t_idx')}), '<=', 1.1 * $size, "$index: all rows at once");
+	# two updates need a list
+	sql(join ';', map { "UPDATE t SET n = 1 WHERE id % 20 = $_;" x 2 . $vacuum } 0 .. 19);
 	cmp_ok(sql(q{SELECT pg_relation_size('t_idx')}), '<=', 1.15 * $size, "$index: size");
 	is(sql(q{SELECT details['elements'], details['duplicates'] FROM hnswc_check('t_idx', true)}),
 		'2000|0', "$index: all rows are elements");
@@ -86,10 +89,12 @@ sub open_cursor
 }
 
 # A filter, or a single FETCH of the rest, would let the cursor find lost rows again in another way.
-foreach my $index (map { "(v vector_l2_ops) WITH (rerank = $_)" } 'table', 'index')
+foreach my $case ([ 'table', 1 ], [ 'table', 2 ], [ 'index', 1 ], [ 'index', 2 ])
 {
-	create(300, $index);
-	sql('UPDATE t SET n = 1');
+	my ($rerank, $updates) = @$case;
+	my $index = "rerank = $rerank, $updates updates";
+	create(300, "(v vector_l2_ops) WITH (rerank = $rerank)");
+	sql('UPDATE t SET n = 1;' x $updates);
 	my ($session, $first) = open_cursor($primary, $by_distance =~ s/WHERE n >= 0//r);
 	sql($vacuum);
 	is( sql(q{SELECT details['duplicates']
@@ -97,7 +102,7 @@ foreach my $index (map { "(v vector_l2_ops) WITH (rerank = $_)" } 'table', 'inde
 		0,
 		"$index: rows are promoted");
 	# this could reuse the freed lists, if it were not for the cursor
-	sql('SELECT txid_current(); UPDATE t SET n = 2');
+	sql('SELECT txid_current();' . 'UPDATE t SET n = 2;' x 2);
 	is_deeply(
 		[ sort { $a <=> $b } $first, split /\n/, $session->query_safe('FETCH 3 c; FETCH ALL c') ],
 		[ 1 .. 300 ],
@@ -116,6 +121,7 @@ $primary->pgbench(
 	'each scan returns each row once',
 	{
 		'048_update@3' => qq{SELECT pg_advisory_lock(1);
+			UPDATE t SET n = n + 1 WHERE random() < 0.3;
 			UPDATE t SET n = n + 1 WHERE random() < 0.3;
 			SELECT pg_advisory_unlock(1);
 			$vacuum},
@@ -138,20 +144,21 @@ sub catch_up { return $primary->wait_for_catchup($standby, 'replay', $primary->l
 # The second row of the cursor is updated. The table's page for its old version is not the one that
 # the cursor has pinned, so replay does not wait.
 my $second = sql("$by_distance OFFSET 1");
+my $two_updates = 'BEGIN;' . "UPDATE t SET n = n + 1 WHERE id = $second;" x 2 . 'COMMIT;';
 sql(qq{ALTER TABLE t ADD pad char(5000), ALTER pad SET STORAGE plain;
-	UPDATE t SET pad = ''; VACUUM FULL t; UPDATE t SET n = 1 WHERE id = $second});
+	UPDATE t SET pad = ''; VACUUM FULL t; $two_updates});
 foreach my $reuse (0, 1)
 {
 	catch_up();
 	my ($session, $first) = open_cursor($standby, $by_distance);
 	sql($vacuum);
-	sql("UPDATE t SET n = 2 WHERE id = $second") if $reuse;
+	sql($two_updates) if $reuse;
 	sql('SELECT pg_switch_wal()');
 	catch_up();
 	my $rest = $session->query('FETCH ALL c');
 	is($rest . $session->{stderr}, $second, "standby: a promoted row is found, $reuse reuses");
 	$session->quit;
-	sql("UPDATE t SET n = 3 WHERE id = $second");
+	sql($two_updates);
 }
 
 ### Cursors on a standby, while replay reuses the slots that they are about to read
@@ -187,7 +194,7 @@ my $near = 'SELECT id FROM t ORDER BY v <-> test_vector(0, 32)';
 my $near_in_key = $near =~ s/ORDER/WHERE k = 1 ORDER/r;
 # without a query vector, a scan reads the list of a key piece by piece
 my $all_in_key = 'SELECT id FROM t WHERE k = 1 ORDER BY v <-> (SELECT NULL::vector)';
-my $update = 'UPDATE t SET k = 1';
+my $update = 'UPDATE t SET k = 1;';
 my $middle = 'DELETE FROM t WHERE id BETWEEN 30 AND 70';
 my $all_but_last = 'DELETE FROM t WHERE id < 100';
 my $most = 'DELETE FROM t WHERE id % 8 <> 1';
@@ -198,7 +205,8 @@ my $late_key = 'CASE WHEN id > 238 THEN 2 ELSE 1 END';
 
 # name, query, arguments of create_wide(), arguments of reuse_slots()
 foreach my $case (
-	[ 'promoted rows', $near, [ 60, 'id', $plain, $update ], [ 1, 'id' ] ],
+	[ 'promoted second rows', $near, [ 60, 'id', $plain, $update ], [ 1, 'id' ] ],
+	[ 'promoted rows', $near, [ 60, 'id', $plain, $update x 2 ], [ 1, 'id' ] ],
 	[ 'emptied lists, other element', $near, [ 100, 1, $plain, $middle ], [ 1, 2 ] ],
 	[ 'emptied lists, same element', $near, [ 100, 1, $plain, $middle ], [ 1, 1 ] ],
 	[ 'a returned row is promoted', $near, [ 100, 1, $plain, $all_but_last ], [ 1, 1 ] ],
@@ -228,7 +236,7 @@ foreach my $case (
 # hnswc_check() waits in the index's expression, after it has noted the list of each row.
 sql(q{CREATE FUNCTION gated(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE
 	AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN v; END'});
-create_wide(60, 'id', '((gated(v)::vector(32)) vector_l2_ops)', $update);
+create_wide(60, 'id', '((gated(v)::vector(32)) vector_l2_ops)', $update x 2);
 my ($gate, $checker) = map { $standby->background_psql('postgres', on_error_stop => 0) } 1, 2;
 $gate->query_safe('SELECT pg_advisory_lock(1)');
 $checker->query_until(qr/started/,

@@ -52,10 +52,17 @@ sub insert
 		FROM generate_series($first, $last) i;";
 }
 
-# New keys, elements and duplicates; promotions, repairs and dead entry points; reused slots.
+# New keys, elements and duplicates; second rows that move to a list, are promoted or are removed;
+# rows without a vector; promotions, repairs and dead entry points; reused slots.
 sql(      insert(1, 12, 'i')
 		. insert(13, 20, 'i % 6')
-		. 'DELETE FROM t WHERE id <= 10; VACUUM t; SELECT txid_current();'
+		. insert(31, 33, '100')
+		. insert(34, 35, '101')
+		. insert(36, 37, '102')
+		. 'INSERT INTO t (id, k) SELECT i, i % 2 FROM generate_series(38, 41) i;'
+		. 'UPDATE t SET k = 1 - k WHERE id = 11; UPDATE t SET v = v + v * v * v WHERE id = 12;'
+		. 'DELETE FROM t WHERE id <= 10 OR id IN (31, 32, 34, 37, 38, 39, 40);'
+		. 'VACUUM t; SELECT txid_current();'
 		. insert(21, 28, 'i % 6 + 20')
 		. 'DELETE FROM t; VACUUM t;'
 		. insert(29, 30, 'i'));

@@ -71,6 +71,13 @@ sub set_link
 	return $file->at($file->link_offset($node, $i), 'L', $to);
 }
 
+sub set_second
+{
+	my ($node, $block, $offset) = @_;
+	$file->slot($node, 'next', $block);
+	return $file->slot($node, 'second', $offset);
+}
+
 # A case has a name, the expected error as error_pattern() in HnswPages.pm describes it, and a
 # function that changes $file. It may have another definition of the index.
 my @cases;
@@ -294,7 +301,30 @@ add_case(
 add_case(
 	'reserved bytes of a slot',
 	'SLOT: Field "reserved" is 1, but must be 0.',
-	sub { $file->slot(plain_element(), 'reserved', 1) });
+	sub { $file->slot(first_list(), 'reserved', 1) });
+add_case(
+	'a second row in an earlier format',
+	'SLOT: Field "reserved" is 1, but must be 0.',
+	sub { $file->meta('version', 9); $file->slot(plain_element(), 'second', 1) });
+add_case(
+	'second row of a shell',
+	'SLOT: The element has a second row, but no row of its own.',
+	sub { my $node = plain_element(); set_second($node, 0, 1); $file->slot($node, 'state', $SHELL) }
+);
+add_case(
+	'address of a second row',
+	q{SLOT: The element's second row has the invalid TID (0,0).},
+	sub { set_second(plain_element(), 0, 0x8000) });
+add_case(
+	'a second row that is stored twice',
+	'SLOT: Row ROW is also stored at SLOT.',
+	sub {
+		set_second(plain_element(), (unpack 'SSS', $file->slot(plain_element(1), 'tid'))[ 1, 2 ]);
+	});
+add_case(
+	'a second row without a vector',
+	'SLOT: Row ROW is in the index, but its vector is null.',
+	sub { set_second(plain_element(), (unpack 'SSS', $file->{null_row})[ 1, 2 ]) });
 add_case(
 	'layer of an element',
 	'SLOT: The element is on layer 1, but must be on layer 0.',

@@ -34,6 +34,7 @@ $server->safe_psql(
 	DELETE FROM t WHERE tenant % 5 = 0;
 	VACUUM t;
 	INSERT INTO t SELECT i, i % 9, test_vector(i, 24) FROM generate_series(801, 900) i;
+	INSERT INTO t SELECT i, 7 + i % 2 FROM generate_series(901, 960) i;
 	CREATE TABLE mapped (id int PRIMARY KEY, v vector(1));
 	INSERT INTO mapped SELECT i, ARRAY[i] FROM generate_series(1, 1000) i;
 	CREATE INDEX mapped_idx ON mapped USING hnsw (v vector_l2_ops);
@@ -81,6 +82,13 @@ sub keys_of
 {
 	return $file->nodes($KEY, $LIVE, sub { word($_[0], 0) != 0 });
 }
+
+sub keys_of_nulls
+{
+	return $file->nodes($KEY, $LIVE, sub { $file->slot($_[0], 'rows') == 1 });
+}
+
+sub list_of_nulls { return $file->slot((keys_of_nulls())[ $_[0] // 0 ], 'next'); }
 
 # Reads or writes the key of a node.
 sub key_of
@@ -228,12 +236,55 @@ add_case(
 	'entry point of the meta page',
 	'block 0: Field "entry" is N, but must be 0 in an index with key columns.',
 	sub { $file->meta('entry', ($file->nodes($ELEMENT, $LIVE))[0]) });
+add_case(
+	'class of a key',
+	'SLOT: The key has rows of class 3, but the last class is 2.',
+	sub { $file->slot((keys_of_nulls())[0], 'rows', 3) });
+add_case(
+	'class of a list',
+	'SLOT: The reference to the next duplicate list leads to SLOT, '
+		. 'which has rows of another class.',
+	sub { $file->slot(list_of_nulls(), 'rows', 2) });
+add_case(
+	'entry point of null vectors',
+	'SLOT: The key is for rows without a vector, but has an entry point.',
+	sub { word((keys_of_nulls())[0], 0, word((keys_of())[0], 0)) });
+add_case(
+	'lost null vectors',
+	'SLOT: The duplicate list is not on the chain of its key at SLOT.',
+	sub { $file->slot((keys_of_nulls())[0], 'next', 0) });
+add_case(
+	'way to null vectors',
+	q{SLOT: A search for the key's value finds no key.},
+	sub { $file->at(way_to((keys_of_nulls())[0]), 'L', 0) });
+add_case(
+	'a null vector is missing',
+	'does not have row ROW of table "t"',
+	sub { $file->slot(list_of_nulls(), 'count', 1) });
+add_case(
+	'null vectors of two keys exchanged',
+	'SLOT: The key differs from that of row ROW.',
+	sub {
+		my @offsets = map { $file->row_offset(list_of_nulls($_), 0) } 0, 1;
+		my @tids = map { $file->at($_, 'a6') } @offsets;
+		$file->at($offsets[$_], 'a6', $tids[ 1 - $_ ]) foreach 0, 1;
+	});
+add_case(
+	'null vectors stored as zero',
+	'SLOT: The vector differs from that of row ROW.',
+	sub {
+		my ($key) = keys_of_nulls();
+		for (my $node = $key; $node != 0; $node = $file->slot($node, 'next'))
+		{
+			$file->slot($node, 'rows', 2);
+		}
+	});
 
 foreach my $case (@cases)
 {
 	my $name = corrupted($case->{change});
 	my ($status, $out, $errors) =
-		$server->psql($name, "\\set VERBOSITY verbose\nSELECT hnswc_check('t_idx')");
+		$server->psql($name, "\\set VERBOSITY verbose\nSELECT hnswc_check('t_idx', true)");
 	like($errors, HnswPages::error_pattern('t_idx', $case->{error}), $case->{name});
 	$server->safe_psql('postgres', "DROP DATABASE $name");
 }
@@ -344,7 +395,7 @@ sub pick_word
 sub change
 {
 	my $r = rand();
-	my $key = pick(keys_of());
+	my $key = pick(keys_of(), keys_of_nulls());
 	my $element = pick($file->nodes($ELEMENT, $LIVE));
 	if ($r < 0.15)
 	{
@@ -381,9 +432,11 @@ sub strange_rows
 my $statements = join(
 	"\n", 'SET enable_seqscan = off; SET enable_sort = off;',
 	(map { strange_rows("tenant = $_", 50) } 1, 7, 42, 12345),
-	strange_rows('tenant IN (1, 2, 3)', 500), q{
+	strange_rows('tenant IN (1, 2, 3, 8)', 500), q{
+	INSERT INTO t VALUES (2000, 7, NULL);
+	UPDATE t SET id = -id WHERE tenant = 2;
 	INSERT INTO t SELECT i, i % 40, test_vector(i, 24) FROM generate_series(2001, 2080) i;
-	DELETE FROM t WHERE tenant IN (1, 17);
+	DELETE FROM t WHERE tenant IN (1, 8, 17);
 	VACUUM t;
 	INSERT INTO t SELECT i, i % 40 + 3000, test_vector(i, 24) FROM generate_series(3001, 3040) i;
 	SELECT hnswc_check('t_idx', true);

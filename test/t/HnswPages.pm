@@ -113,6 +113,8 @@ my %slot_fields = (
 	generation => [ 6, 'S' ],
 	state => [ 8, 'C' ],
 	layer => [ 9, 'C' ],
+	rows => [ 9, 'C' ],
+	second => [ 10, 'S' ],
 	reserved => [ 10, 'S' ],
 	next => [ 12, 'L' ]);
 

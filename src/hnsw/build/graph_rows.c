@@ -133,7 +133,7 @@ make_key(GraphBuild *build, const IndexRow *row)
 	NodeId key;
 
 	key_columns_probe(rows->key_columns, reader->rel, row->values, row->isnull, &probe);
-	key = key_make(reader, &probe);
+	key = key_make(reader, &probe, key_row_class(row));
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(rows->key_cxt);
 	return key;
@@ -157,6 +157,12 @@ graph_rows_add(GraphBuild *build, const IndexRow *row)
 	NodeId key = rows->key_columns != NULL ? make_key(build, row) : NODE_NONE;
 	uint32 cluster;
 
+	if (!row_has_vector(row))
+	{
+		(void) duplicates_add(&build->pages->reader, key, FIRST_GENERATION, key_row_class(row),
+							  &row->tid);
+		return;
+	}
 	code_encode(build->pages->store.quantizer, row->vector, encoded->code, rows->scratch);
 	if (usual_vector_size(layout) > 0)
 		code_encode(build->state->vector_quantizer, row->vector, vector, rows->scratch);

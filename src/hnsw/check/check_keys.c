@@ -6,7 +6,7 @@
  *
  * - A key's value has the types of the key columns.  If the key has elements, key_find() finds it.
  * - An element with a row that the check's snapshot sees is in the list of its key.
- * - With heapallindexed: each row's element belongs to the key with the row's values.
+ * - With heapallindexed: each row's element or list belongs to the key with the row's values.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -35,7 +35,7 @@ verify_value(GraphCheck *check, NodeId key, const KeySlot *slot)
 	key_columns_probe(check->key_columns, check->common->index, values, isnull, &probe);
 	if (slot->newest != NODE_NONE)
 	{
-		if (!key_find(&check->common->reader, &probe, &found))
+		if (!key_find(&check->common->reader, &probe, slot->rows, &found))
 			check_failed(check, key, "A search for the key's value finds no key.");
 		if (found.key != key)
 			check_failed(check, key,
@@ -58,6 +58,14 @@ verify_key(GraphCheck *check, NodeId key, const Slot *key_slot, PageKind kind)
 
 	Assert(kind == PAGE_KEY);
 	verify_value(check, key, slot);
+	if (slot->rows != ROWS_WITH_VECTOR)
+	{
+		if (slot->entry != NODE_NONE)
+			check_failed(check, key,
+						 "The key is for rows without a vector, but has an entry point.");
+		check_lists_of(check, key, PAGE_KEY);
+		return;
+	}
 	(void) check_entry(check, key);
 	while ((buffer = key_next_element(&check->common->reader, &cursor, &element, &at)) !=
 		   InvalidBuffer)
@@ -83,26 +91,21 @@ verify_lost_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind k
 void
 check_keys(GraphCheck *check)
 {
-	if (check->key_columns == NULL)
-		return;
 	check_each_slot(check, 1 << PAGE_KEY, 0, 0, verify_key);
 	check_each_slot(check, 1 << PAGE_ELEMENT, MARK_LISTED, 0, verify_lost_element);
 }
 
 bool
-check_row_key(GraphCheck *check, const SlotCopy *element, Datum *values, bool *isnull)
+check_row_key(GraphCheck *check, NodeId key, const IndexRow *row)
 {
-	MemoryContext old;
-	KeySlot *key;
+	MemoryContext old = MemoryContextSwitchTo(check->key_cxt);
+	KeySlot *slot = palloc(check->layout->slot_size);
 	bool same;
 
-	if (check->key_columns == NULL)
-		return true;
-	Assert(element->problem == NULL);
-	old = MemoryContextSwitchTo(check->key_cxt);
-	key = palloc(check->layout->slot_size);
-	key_read(&check->common->reader, *slot_key(check->layout, element->slot), key);
-	same = key_columns_equal(check->key_columns, (char *) (key + 1), key->size, values, isnull);
+	key_read(&check->common->reader, key, slot);
+	same = slot->rows == key_row_class(row) &&
+		   key_columns_equal(check->key_columns, (char *) (slot + 1), slot->size, row->values,
+							 row->isnull);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(check->key_cxt);
 	return same;

@@ -110,6 +110,10 @@ is_valid_tid(const ItemPointerData *stored)
 static void
 verify_element(GraphCheck *check, NodeId node, Slot *slot)
 {
+	ItemPointerData second = slot_second(slot);
+
+	if (slot->state != SLOT_LIVE && slot->second != 0)
+		check_failed(check, node, "The element has a second row, but no row of its own.");
 	if (!slot_is_live(slot) && slot->next != NODE_NONE)
 		check_failed(check, node,
 					 "The element is %s, but has a duplicate list at block %u, slot %u.",
@@ -118,10 +122,16 @@ verify_element(GraphCheck *check, NodeId node, Slot *slot)
 	if (slot->state == SLOT_LIVE && !is_valid_tid(&slot->u.heap_tid))
 		check_failed(check, node, "The element has the invalid TID (%u,0).",
 					 ItemPointerGetBlockNumberNoCheck(&slot->u.heap_tid));
-	if (slot->next != NODE_NONE)
+	if (slot->second != 0 && !is_valid_tid(&second))
+		check_failed(check, node, "The element's second row has the invalid TID (%u,0).",
+					 ItemPointerGetBlockNumberNoCheck(&second));
+	if (slot_list(slot) != NODE_NONE)
 		check->marks[node] |= MARK_HAD_LIST;
 	else if (slot->state == SLOT_LIVE)
-		check_note_row(check->common, check_row_of_node(node, &slot->u.heap_tid));
+		check_note_tid(check->common, node, ROW_OWN, slot->u.heap_tid);
+	if (slot->second != 0)
+		check_note_tid(check->common, node, ROW_SECOND, second);
+	check->counts.duplicates += slot->second != 0;
 	check->counts.elements += slot_is_live(slot);
 	verify_links(check, node, slot);
 }
@@ -143,6 +153,7 @@ verify_upper(GraphCheck *check, NodeId node, Slot *slot)
 	verify_links(check, node, slot);
 }
 
+/* Checks the rows of a list of duplicates, and records them. */
 static void
 verify_list(GraphCheck *check, NodeId node, const DuplicateSlot *list)
 {
@@ -156,9 +167,10 @@ verify_list(GraphCheck *check, NodeId node, const DuplicateSlot *list)
 		if (!is_valid_tid(&list->tids[i]))
 			check_failed(check, node, "Row %d of the duplicate list has the invalid TID (%u,0).", i,
 						 ItemPointerGetBlockNumberNoCheck(&list->tids[i]));
-		check_note_row(check->common, check_row_of_node(node, &list->tids[i]));
+		check_note_tid(check->common, node, ROW_IN_LIST, list->tids[i]);
 	}
-	check->counts.duplicates += list->count;
+	if (list->rows == ROWS_WITH_VECTOR)
+		check->counts.duplicates += list->count;
 }
 
 static void
@@ -177,14 +189,20 @@ static void
 verify_slot(GraphCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 {
 	const SlotRule *rule = &slot_rules[tail->kind];
+	const GraphState *graph = graph_state(check->common->state);
+	bool has_class = tail->kind > PAGE_UPPER && graph->common.stores_vectorless;
 
 	Assert(node < check->nnodes);
 	if (slot->state > SLOT_FREE || !(rule->states & (1 << slot->state)))
 		check_failed(check, node, "The %s has state %d, but must be %s.", rule->name, slot->state,
 					 rule->state_names);
-	if (slot->reserved != 0)
-		check_failed(check, node, "Field \"reserved\" is %u, but must be 0.", slot->reserved);
-	if (tail->kind != PAGE_UPPER && slot->layer != 0)
+	if (slot->second != 0 && !(tail->kind == PAGE_ELEMENT && graph->has_second_rows))
+		check_failed(check, node, "Field \"reserved\" is %u, but must be 0.", slot->second);
+	/* in lists and keys, the byte of the layer holds a RowClass */
+	if (has_class && slot->layer > ROWS_ZERO)
+		check_failed(check, node, "The %s has rows of class %d, but the last class is %d.",
+					 rule->name, slot->layer, ROWS_ZERO);
+	if (tail->kind != PAGE_UPPER && !has_class && slot->layer != 0)
 		check_failed(check, node, "The %s is on layer %d, but must be on layer 0.", rule->name,
 					 slot->layer);
 	if (tail->kind == PAGE_UPPER && (slot->layer == 0 || slot->layer > GRAPH_MAX_LAYER))
@@ -194,9 +212,7 @@ verify_slot(GraphCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 		verify_element(check, node, slot);
 	else if (tail->kind == PAGE_UPPER)
 		verify_upper(check, node, slot);
-	else if (tail->kind == PAGE_DUPLICATE)
-		verify_list(check, node, (DuplicateSlot *) slot);
-	else
+	else if (tail->kind == PAGE_KEY)
 		verify_key(check, node, (KeySlot *) slot);
 	if (slot->state == SLOT_FREE)
 		verify_free_xid(check, node, slot, tail);
@@ -305,6 +321,30 @@ verify_group(GraphCheck *check, BlockNumber block, PageKind kind)
 			page_kind_name(kind), start);
 }
 
+/*
+ * Reads the lists of duplicates after all elements, also those on new pages. An insert may have
+ * moved a second row to a list before its element was read.
+ */
+static void
+verify_lists(GraphCheck *check)
+{
+	IndexCheck *common = check->common;
+	BlockNumber nblocks = RelationGetNumberOfBlocks(common->index);
+
+	for (BlockNumber block = HNSWC_META_BLOCK; block < nblocks; block++)
+	{
+		PageKind kind;
+
+		if ((block < common->nblocks && check->kinds[block] != PAGE_DUPLICATE &&
+			 check->kinds[block] != BLOCK_EMPTY) ||
+			!check_copy_page(common, block, &kind) || kind != PAGE_DUPLICATE)
+			continue;
+		for (uint32 i = 0; i < page_used(&common->reader, block, common->page); i++)
+			verify_list(check, node_address(check->layout, block, i),
+						(DuplicateSlot *) page_slot(check->layout, common->page, i));
+	}
+}
+
 void
 check_pages(GraphCheck *check)
 {
@@ -330,4 +370,5 @@ check_pages(GraphCheck *check)
 		check->counts.pages[kind]++;
 		verify_group(check, block, kind);
 	}
+	verify_lists(check);
 }

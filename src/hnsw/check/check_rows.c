@@ -4,7 +4,7 @@
  * check_pages() records the TID of each row with the node that stores it.  Proved here:
  *
  * - The index has no row twice, and none beyond the end of the table.
- * - The row map leads from an element's own row to the element, if the check's snapshot sees it.
+ * - The row map leads from each row in an element to that element, if the check's snapshot sees it.
  * - With heapallindexed, each row has the same vector and key columns as in the table.
  *
  * VACUUM may remove a row during the check, and an insert may then reuse its TID for another node.
@@ -30,16 +30,21 @@ static int
 node_has_row(GraphCheck *check, IndexedRow *row)
 {
 	const PageLayout *layout = check->layout;
-	PageKind kind = check->kinds[node_block(layout, row->node)];
+	PageKind kind = row->slot == ROW_IN_LIST ? PAGE_DUPLICATE : PAGE_ELEMENT;
 	Slot *slot = check->to->slot;
 	DuplicateSlot *list = (DuplicateSlot *) slot;
 	int n = 0;
 
-	Assert(kind == PAGE_ELEMENT || kind == PAGE_DUPLICATE);
-	if (!check_slot_read(check, check->to, row->node, kind) || slot->state != SLOT_LIVE)
+	if (!check_slot_read(check, check->to, row->node, kind))
 		return 0;
 	if (kind == PAGE_ELEMENT)
-		return is_row(&slot->u.heap_tid, row);
+	{
+		NodeRow rows = row_read(slot);
+
+		return is_row(&rows.heap_tid, row) + is_row(&rows.second_tid, row);
+	}
+	if (slot->state != SLOT_LIVE)
+		return 0;
 	for (int i = 0; i < Min(list->count, layout->duplicates_per_slot); i++)
 		n += is_row(&list->tids[i], row);
 	return n;
@@ -95,14 +100,13 @@ report_map_entry(GraphCheck *check, IndexedRow *row, const MapCursor *cursor, No
 }
 
 /*
- * Counts the elements to which the row map leads from their own row. It must lead to all
- * of them.
+ * Counts the elements to which the row map leads from their own row. It must lead to all of them,
+ * also from a second row.
  */
 static void
 check_map(GraphCheck *check)
 {
 	MapCursor cursor = {0};
-	SlotCopy *copy = check->to;
 
 	for (int64 i = 0; i < check->common->nrows; i++)
 	{
@@ -110,12 +114,12 @@ check_map(GraphCheck *check)
 		NodeId node;
 
 		CHECK_FOR_INTERRUPTS();
-		if (!check_was_on(check, row->node, PAGE_ELEMENT) || !rowmap_covers(&row->tid))
+		if (row->slot == ROW_IN_LIST || !rowmap_covers(&row->tid))
 			continue;
 		rowmap_find(&check->common->reader, &cursor, &row->tid, 1, &node);
 		if (node == row->node)
-			check->counts.mapped++;
-		else if (node_has_row(check, row) > 0 && check_complete(check, copy->slot))
+			check->counts.mapped += row->slot == ROW_OWN;
+		else if (node_has_row(check, row) > 0 && check_row_visible(check, &row->tid))
 			report_map_entry(check, row, &cursor, node);
 	}
 }
@@ -140,28 +144,32 @@ verify_row(IndexCheck *common, IndexedRow *row, const IndexRow *values, const ch
 {
 	GraphCheck *check = arg;
 	const ItemPointerData *tid = &row->tid;
-	SlotCopy *element = check->from;
-	bool in_list;
+	DuplicateSlot *list = (DuplicateSlot *) check->to->slot;
+	bool in_list = row->slot == ROW_IN_LIST;
+	SlotCopy *owner = check->from;
+	RowClass stored;
 
-	if (values == NULL)
+	(void) node_has_row(check, row);
+	if (in_list && has_lost_owner(check, list))
+		return;
+	stored = in_list ? list->rows : ROWS_WITH_VECTOR;
+	if (values == NULL || (stored == ROWS_WITH_VECTOR && !row_has_vector(values)))
 		check_failed(check, row->node, "Row (%u,%u) is in the index, but its vector is %s.",
 					 TID_FORMAT_ARGS(tid), problem);
-	memcpy(check->codes.vector, values->vector, values->dims * sizeof(float));
-	(void) node_has_row(check, row);
-	in_list = check->to->tail.kind == PAGE_DUPLICATE;
-	if (in_list && has_lost_owner(check, (DuplicateSlot *) check->to->slot))
-		return;
-	(void) check_slot_read(check, element,
-						   in_list ? ((DuplicateSlot *) check->to->slot)->owner : row->node,
-						   PAGE_ELEMENT);
-	if (element->problem != NULL)
+	if (!check_slot_read(check, owner, in_list ? list->owner : row->node, owner_kind(stored)))
 		check_failed(check, row->node, "Row (%u,%u) belongs to block %u, slot %u, %s.",
-					 TID_FORMAT_ARGS(tid), NODE_FORMAT_ARGS(check->layout, element->node),
-					 element->problem);
-	if (!check_has_vector(check, element))
+					 TID_FORMAT_ARGS(tid), NODE_FORMAT_ARGS(check->layout, owner->node),
+					 owner->problem);
+	if (stored == ROWS_WITH_VECTOR)
+		memcpy(check->codes.vector, values->vector, values->dims * sizeof(float));
+	if (stored != key_row_class(values) ||
+		(stored == ROWS_WITH_VECTOR && !check_has_vector(check, owner)))
 		check_failed(check, row->node, "The vector differs from that of row (%u,%u).",
 					 TID_FORMAT_ARGS(tid));
-	if (!check_row_key(check, element, values->values, values->isnull))
+	if (check->key_columns != NULL &&
+		!check_row_key(
+			check, stored == ROWS_WITH_VECTOR ? *slot_key(check->layout, owner->slot) : owner->node,
+			values))
 		check_failed(check, row->node, "The key differs from that of row (%u,%u).",
 					 TID_FORMAT_ARGS(tid));
 }

@@ -9,8 +9,8 @@
  *   kind, so that a search that has reached a dead or free node can follow them.
  * - A live node above layer 0 belongs to an element that is not free and has the same code.  It
  *   leads down to the same element's node one layer lower, and is the only node that leads there.
- * - A live element's lists of duplicates are in use, belong to it, and end.
- * - A list with a row that the check's snapshot sees is among the lists of its element.  Other
+ * - The lists of duplicates of a live element or of a key are in use, belong to it, and end.
+ * - A list with a row that the check's snapshot sees is among the lists of its owner.  Other
  *   lists may not be: an insert has not linked them yet or has failed, or VACUUM has emptied them.
  *
  * Most links are checked with the states that check_pages.c recorded. Everything else, and a link
@@ -30,7 +30,7 @@ typedef enum RefKind
 	REF_LINK,
 	REF_DOWN,    /* upper node: the node one layer lower */
 	REF_ELEMENT, /* upper node: its element */
-	REF_LIST,    /* element or list: the next list of duplicates */
+	REF_LIST,    /* element, key or list: the next list of duplicates */
 	REF_KEY,
 } RefKind;
 
@@ -55,6 +55,8 @@ ref_target(const PageLayout *layout, Slot *from, RefKind ref, int i)
 			return slot_base(from);
 		case REF_KEY:
 			return *slot_key(layout, from);
+		case REF_LIST:
+			return slot_list(from);
 		default:
 			return from->next;
 	}
@@ -102,9 +104,11 @@ ref_problem(const GraphCheck *check, RefKind ref, const SlotCopy *from, const Sl
 
 		if (b->state == SLOT_DEAD)
 			return "which is dead";
-		if (owner == (from->tail.kind == PAGE_ELEMENT ? from->node : ((DuplicateSlot *) a)->owner))
-			return NULL;
-		return other_element(layout, owner);
+		if (owner !=
+			(from->tail.kind == PAGE_DUPLICATE ? ((DuplicateSlot *) a)->owner : from->node))
+			return other_element(layout, owner);
+		/* the byte with the RowClass of lists and keys is 0 in an element */
+		return a->layer == b->layer ? NULL : "which has rows of another class";
 	}
 	if (layout->key_offset > 0 && *slot_key(layout, a) != *slot_key(layout, b))
 		return check_key_problem(layout, b);
@@ -195,12 +199,11 @@ check_down(GraphCheck *check, NodeId node)
 	check->marks[below] |= MARK_HAS_UPPER;
 }
 
-/* Checks an element's lists of duplicates, and marks them with MARK_LISTED. */
-static void
-check_lists_of(GraphCheck *check, NodeId element)
+void
+check_lists_of(GraphCheck *check, NodeId owner, PageKind kind)
 {
 	ChainGuard guard = {0};
-	NodeId list = check_reference(check, element, PAGE_ELEMENT, REF_LIST, 0);
+	NodeId list = check_reference(check, owner, kind, REF_LIST, 0);
 
 	while (list != NODE_NONE)
 	{
@@ -221,7 +224,7 @@ check_lost_list(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 	const DuplicateSlot *list = (const DuplicateSlot *) slot;
 	const PageLayout *layout = check->layout;
 	ItemPointerData tids[BLCKSZ / sizeof(ItemPointerData)];
-	DuplicateCursor cursor = {.owner = list->owner};
+	DuplicateCursor cursor = {.owner = list->owner, .owner_is_key = list->rows != ROWS_WITH_VECTOR};
 	bool visible = false;
 
 	Assert(kind == PAGE_DUPLICATE);
@@ -229,16 +232,16 @@ check_lost_list(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 		visible = check_row_visible(check, &list->tids[i]);
 	if (!visible)
 		return;
-	if (check_slot_read(check, check->from, list->owner, PAGE_ELEMENT))
-		cursor.list = check->from->slot->next;
+	if (check_slot_read(check, check->from, list->owner, owner_kind(list->rows)))
+		cursor.list = slot_list(check->from->slot);
 	while (cursor.list != NODE_NONE && cursor.list != node)
 		(void) duplicates_next(&check->common->reader, &cursor, tids);
 	/* VACUUM may have promoted the row since the list was read */
 	if (cursor.list == NODE_NONE && check_slot_read(check, check->to, node, PAGE_DUPLICATE) &&
 		check->to->slot->state == SLOT_LIVE && check->to->slot->generation == list->generation)
-		check_failed(check, node,
-					 "The duplicate list is not on the chain of its element at block %u, slot %u.",
-					 NODE_FORMAT_ARGS(layout, list->owner));
+		check_failed(
+			check, node, "The duplicate list is not on the chain of its %s at block %u, slot %u.",
+			cursor.owner_is_key ? "key" : "element", NODE_FORMAT_ARGS(layout, list->owner));
 }
 
 /* Checks a node and the slots that it refers to: a CheckVisitor. */
@@ -259,10 +262,10 @@ check_node_references(GraphCheck *check, NodeId node, const Slot *slot, PageKind
 	}
 	/* VACUUM may have promoted a duplicate before check_pages() read its list */
 	if ((check->marks[node] & MARK_HAD_LIST) && slot->state == SLOT_LIVE)
-		check_note_row(check->common, check_row_of_node(node, &slot->u.heap_tid));
+		check_note_tid(check->common, node, ROW_OWN, slot->u.heap_tid);
 	check_code(check, node, slot, page_tail(check->common->page));
-	if (slot->next != NODE_NONE)
-		check_lists_of(check, node);
+	if (slot_list(slot) != NODE_NONE)
+		check_lists_of(check, node, PAGE_ELEMENT);
 }
 
 void

@@ -39,6 +39,9 @@
 /* Candidate.flags: the node is dead. Searches pass through it, but do not return it. */
 #define CANDIDATE_DEAD 0x0002
 
+/* Candidate.flags: the element is live, but the next VACUUM will probably remove it. */
+#define CANDIDATE_OBSOLETE 0x0080
+
 /* Maximum number of nodes of an upper layer from which the search of the next one starts. */
 #define GRAPH_MAX_BREADTH 16
 /*
@@ -273,6 +276,8 @@ typedef struct SearchOptions
 	bool has_goal;
 	float goal;
 	float detour_diameter; /* positive only in a detour; see ClusterEffects */
+	/* ignore an obsolete element if this number of nearer ones are candidates; 0: never */
+	int most_obsolete;
 } SearchOptions;
 
 /*
@@ -561,7 +566,7 @@ extern void graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElem
 /*
  * Searches for a node equal to the element, and adds the element's table row to the rows that share
  * that node. Returns false if none is found. Call it before graph_insert() if an equal node is
- * expected, as after an UPDATE of another column: it is faster, and searches up to `ef_search`.
+ * expected but not known, as in logical replication: it is faster, and searches up to `ef_search`.
  */
 extern bool graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query,
 								   const GraphElement *element, int ef_search);

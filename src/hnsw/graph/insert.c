@@ -61,6 +61,11 @@
 #define WIDEN_ROWS 50000
 #define WIDEN_EXPONENT 0.27
 #define MAX_WIDENED_EF 200
+/*
+ * SearchOptions.most_obsolete of inserts. If the mean of 1,500 rows is updated 150 times while they
+ * arrive, its dead versions otherwise leave 520 rows unreachable. 2 to 8 leave at most two.
+ */
+#define MOST_OBSOLETE 8
 
 /* The outcome of looking for an element's neighbors. */
 typedef enum LinksStatus
@@ -78,6 +83,7 @@ graph_insert_create(GraphStore *store, int ef_construction, int wanted)
 	insert->store = store;
 	insert->ef = insert->ef_construction = ef_construction;
 	insert->options.wanted = wanted;
+	insert->options.most_obsolete = MOST_OBSOLETE;
 	insert->search = graph_search_create(store, false);
 	insert->select = graph_select_create(
 		store, Max(Max(ef_construction, MAX_WIDENED_EF) + GRAPH_MAX_M, GRAPH_MAX_LINKS + 1));
@@ -170,6 +176,7 @@ insert_search_equal(GraphInsert *insert, const GraphQuery *query, const GraphEle
 {
 	GraphSearch *search = insert->search;
 	SearchOptions until_equal = {.wanted = insert->options.wanted,
+								 .most_obsolete = insert->options.most_obsolete,
 								 .has_goal = true,
 								 .goal = code_distance(query->by_code, element->code, NULL)};
 

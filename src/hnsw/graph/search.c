@@ -194,6 +194,18 @@ candidates_within(const Candidate *candidates, int n, float dist)
 	return within;
 }
 
+/* Returns true if an obsolete element at this distance is left out; see SearchOptions. */
+static pg_noinline bool
+search_ignores(const GraphSearch *search, float dist)
+{
+	int left = search->options.most_obsolete;
+
+	for (int i = 0; left > 0 && i < search->ncandidates && search->candidates[i].dist < dist; i++)
+		if ((search->candidates[i].flags & CANDIDATE_OBSOLETE) && --left == 0)
+			return true;
+	return false;
+}
+
 /* Visits a batch of nodes, and adds them to the candidate list or to the discarded ones. */
 static void
 search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
@@ -214,6 +226,8 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 
 		if (unlikely(isnan(found[i].dist)))
 			found[i].dist = INFINITY;
+		if (unlikely(found[i].flags & CANDIDATE_OBSOLETE) && search_ignores(search, found[i].dist))
+			continue;
 		near = !(found[i].dist >= search->limit);
 		search->discarded[search->ndiscarded] = found[i];
 		search->ndiscarded += !near;

@@ -1,22 +1,26 @@
 /*
- * duplicates.c: stores rows with equal vectors.
+ * duplicates.c: stores rows with equal vectors, and rows without a vector.
  *
- * Rows with equal vectors share one element. The element contains the first row; the heap TIDs of
- * the others are in lists that are linked from the element. Each list is a slot on a duplicate
- * page, and the number of lists is not limited. See also "Promotion" in the README.
+ * Rows with equal vectors share one element. The element contains the first row, and from format 10
+ * on a second one. If there are more, the heap TIDs of all but the first are in lists that are
+ * linked from the element. Each list is a slot on a duplicate page, and the number of lists is not
+ * limited. See also "Second rows" and "Promotion" in the README.
+ *
+ * A key for rows without a vector has such lists, too. It has no row of its own.
  *
  * Invariants:
  *
- * - A list belongs to one element, its owner, while it is in use. It is linked from the owner,
- *   except for a moment after it was created and before it is freed.
+ * - A list belongs to one element or key, its owner, while it is in use. It is linked from the
+ *   owner, except for a moment after it was created and before it is freed.
  * - A heap TID never moves from one list to another, so a reader that reads the lists one after the
  *   other sees each TID once.
- * - Only the first list of an element gets new TIDs.
+ * - Only the first list of an owner gets new TIDs.
+ * - A second row moves to a list in the edit that links the list, so no row is ever stored twice.
  * - A dead or freed list keeps its owner, its rows and its `next` until it is reused. So a reader
  *   that has read the element before a promotion finds the row in the list, and a later one finds
  *   it in the element.
  *
- * Locks: an element's first list is replaced or extended under the exclusive lock of the element's
+ * Locks: an owner's first list is replaced or extended under the exclusive lock of the owner's
  * page, which is taken before the duplicate page's lock. Only vacuum changes the other lists, under
  * the exclusive lock of the list's page. Lists are read under their page's share lock.
  */
@@ -26,11 +30,11 @@
 #include "hnsw/node/node.h"
 
 /*
- * Adds a row to an element's first list. Returns false if there is no list or it is full. The
- * element's page is locked exclusively.
+ * Adds a row to an owner's first list. Returns false if there is no list or it is full. The
+ * owner's page is locked exclusively.
  */
 static bool
-first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *row)
+first_list_add(PageReader *reader, NodeId owner, NodeId list, const ItemPointerData *tid)
 {
 	Buffer buffer;
 	DuplicateSlot *slot;
@@ -46,7 +50,7 @@ first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *
 
 		edit_init(&edit, reader);
 		edit_page(&edit, buffer);
-		edit_write(&edit, 0, &slot->tids[slot->count], &row->heap_tid, sizeof(row->heap_tid));
+		edit_write(&edit, 0, &slot->tids[slot->count], tid, sizeof(*tid));
 		edit_set(&edit, 0, &slot->count, slot->count + 1);
 		edit_commit(&edit);
 		edit_free(&edit);
@@ -56,9 +60,9 @@ first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *
 	return added;
 }
 
-/* Creates a list that contains one row, and returns it. It is not linked from the element yet. */
+/* Creates a list that contains one row, and returns it. It is not linked from the owner yet. */
 static NodeId
-new_list(PageReader *reader, NodeId owner, NodeId next, const NewElement *row)
+new_list(PageReader *reader, NodeId owner, NodeId next, RowClass rows, const ItemPointerData *tid)
 {
 	PageEdit edit;
 	SlotPlace place;
@@ -70,10 +74,10 @@ new_list(PageReader *reader, NodeId owner, NodeId next, const NewElement *row)
 	head.count = 1;
 	head.generation = place.generation;
 	head.state = SLOT_LIVE;
+	head.rows = rows;
 	head.next = next;
 	edit_write(&edit, place.page, place.target, &head, offsetof(DuplicateSlot, tids));
-	edit_write(&edit, place.page, ((DuplicateSlot *) place.target)->tids, &row->heap_tid,
-			   sizeof(row->heap_tid));
+	edit_write(&edit, place.page, ((DuplicateSlot *) place.target)->tids, tid, sizeof(*tid));
 	edit_commit(&edit);
 	edit_free(&edit);
 	page_unlock(place.buffer);
@@ -98,58 +102,136 @@ change_new_list(PageReader *reader, NodeId list, NodeId next, uint16 count)
 	page_unlock(buffer);
 }
 
+/* Returns the word of a slot's header with its state and further rows, changed to these. */
+static uint64
+word_with(const Slot *slot, SlotState state, uint16 second, NodeId next)
+{
+	SlotWords head = {.slot = *slot};
+
+	head.slot.state = state;
+	head.slot.second = second;
+	head.slot.next = next;
+	return head.words[1];
+}
+
 /*
- * Adds a row to an element: to its first list if `list` is NODE_NONE. Otherwise `list` is a new
- * list that contains the row and whose `next` is *first, and it becomes the element's first list.
- * Sets *first to the element's present first list. Returns 1 if the row was added, 0 if this needs
- * a new list whose `next` is *first, and -1 if the element was removed.
+ * Makes a new list, which has one row, the first list of an owner whose page is locked exclusively.
+ * The list takes over a second row, whose place its address gets.
+ */
+static void
+link_new_list(PageReader *reader, Buffer buffer, Slot *owner, NodeId list)
+{
+	Buffer list_buffer = InvalidBuffer;
+	PageEdit edit;
+
+	edit_init(&edit, reader);
+	edit_page(&edit, buffer);
+	edit_set(&edit, 0, &((SlotWords *) owner)->words[1], word_with(owner, owner->state, 0, list));
+	if (owner->second != 0)
+	{
+		DuplicateSlot *slot;
+
+		/* a reader that finds the list waits for this lock */
+		list_buffer =
+			node_lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
+		edit_page(&edit, list_buffer);
+		edit_set(&edit, 1, &slot->tids[1], slot->tids[0]);
+		edit_set(&edit, 1, &slot->tids[0], slot_second(owner));
+		edit_set(&edit, 1, &slot->count, 2);
+	}
+	edit_commit(&edit);
+	edit_free(&edit);
+	if (BufferIsValid(list_buffer))
+		page_unlock(list_buffer);
+}
+
+/* The state of duplicates_add(). */
+typedef struct Addition
+{
+	NodeId owner;
+	int generation;
+	RowClass rows;
+	const ItemPointerData *tid;
+	NodeId first; /* the owner's first list, when it was last read */
+	NodeId list;  /* a new list that contains the row and whose `next` is `first`; or NODE_NONE */
+} Addition;
+
+/*
+ * Adds a row to its owner: by linking add->list if there is one, or else to the owner itself or its
+ * first list. Updates add->first. Returns 1 if the row was added, 0 if this needs a new list whose
+ * `next` is add->first, and -1 if the owner was removed.
  */
 static int
-try_add(PageReader *reader, NodeId element, int generation, const NewElement *row, NodeId list,
-		NodeId *first)
+try_add(PageReader *reader, Addition *add)
 {
 	Slot *slot;
-	Buffer buffer = node_lock_slot(reader, element, PAGE_ELEMENT, BUFFER_LOCK_EXCLUSIVE, &slot);
-	bool is_live = slot->generation == generation && slot_is_live(slot);
-	int result = 0;
+	Buffer buffer =
+		node_lock_slot(reader, add->owner, owner_kind(add->rows), BUFFER_LOCK_EXCLUSIVE, &slot);
+	int result = 1;
 
-	if (!is_live)
+	if (slot->generation != add->generation || !slot_is_live(slot))
 		result = -1;
-	else if (list == NODE_NONE)
-		result = first_list_add(reader, element, slot->next, row) ? 1 : 0;
-	else if (slot->next == *first)
-	{
-		edit_field(reader, buffer, &slot->next, list);
-		result = 1;
-	}
-	*first = slot->next;
+	else if (add->list != NODE_NONE && slot_list(slot) == add->first)
+		link_new_list(reader, buffer, slot, add->list);
+	else if (add->list != NODE_NONE)
+		result = 0;
+	else if (graph_state(reader->state)->has_second_rows && add->rows == ROWS_WITH_VECTOR &&
+			 slot->state == SLOT_LIVE && slot->second == 0 && slot->next == NODE_NONE)
+		edit_field(reader, buffer, &((SlotWords *) slot)->words[1],
+				   word_with(slot, SLOT_LIVE, ItemPointerGetOffsetNumber(add->tid),
+							 ItemPointerGetBlockNumber(add->tid)));
+	else
+		result = first_list_add(reader, add->owner, slot_list(slot), add->tid) ? 1 : 0;
+	add->first = slot_list(slot);
 	page_unlock(buffer);
 	return result;
 }
 
 bool
-duplicates_add(PageReader *reader, NodeId element, int generation, const NewElement *row)
+duplicates_add(PageReader *reader, NodeId owner, int generation, RowClass rows,
+			   const ItemPointerData *tid)
 {
-	NodeId first = NODE_NONE;
-	NodeId list = NODE_NONE;
+	Addition add = {owner, generation, rows, tid};
 	int result;
 
-	Assert(ItemPointerIsValid(&row->heap_tid) && !reader->lock && !page_lock_is_held());
-	while ((result = try_add(reader, element, generation, row, list, &first)) == 0)
+	Assert(ItemPointerIsValid(tid) && !reader->lock && !page_lock_is_held());
+	while ((result = try_add(reader, &add)) == 0)
 	{
 		/*
 		 * The new list is created without holding a lock, because allocating its slot may lock the
 		 * meta page.
 		 */
-		if (list == NODE_NONE)
-			list = new_list(reader, element, first, row);
+		if (add.list == NODE_NONE)
+			add.list = new_list(reader, owner, add.first, rows, tid);
 		else
-			change_new_list(reader, list, first, 1);
+			change_new_list(reader, add.list, add.first, 1);
 		CHECK_FOR_INTERRUPTS();
 	}
-	if (result < 0 && list != NODE_NONE)
-		change_new_list(reader, list, NODE_NONE, 0);
+	if (result < 0 && add.list != NODE_NONE)
+		change_new_list(reader, add.list, NODE_NONE, 0);
 	return result > 0;
+}
+
+void
+duplicates_edit_state(PageEdit *edit, Slot *element, SlotState state)
+{
+	edit_set(edit, 0, &((SlotWords *) element)->words[1],
+			 word_with(element, state, 0, slot_list(element)));
+}
+
+void
+duplicates_edit_own(PageEdit *edit, Slot *element, const ItemPointerData *own)
+{
+	SlotWords *target = (SlotWords *) element;
+	SlotWords head = {.slot = *element};
+
+	head.slot.u.heap_tid = *own;
+	/* readers ignore the TID of a shell */
+	if (element->state != SLOT_SHELL)
+		edit_set(edit, 0, &element->state, SLOT_SHELL);
+	edit_set(edit, 0, &target->words[0], head.words[0]);
+	/* last, one store makes the own row valid and removes the others: see row_read() */
+	edit_set(edit, 0, &target->words[1], word_with(element, SLOT_LIVE, 0, NODE_NONE));
 }
 
 void
@@ -157,19 +239,12 @@ duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_b
 				   DuplicateSlot *list)
 {
 	const PageLayout *layout = reader_layout(reader);
-	SlotWords *target = (SlotWords *) shell;
-	SlotWords head = {.slot = *shell};
 	PageEdit edit;
 
 	Assert(shell->state == SLOT_SHELL && list->count == 1 && list->next == NODE_NONE);
-	head.slot.u.heap_tid = list->tids[0];
-	head.slot.state = SLOT_LIVE;
-	head.slot.next = NODE_NONE;
 	edit_init(&edit, reader);
 	edit_page(&edit, buffer);
-	edit_set(&edit, 0, &target->words[0], head.words[0]);
-	/* last, one store makes the own row valid and removes the list: see row_read() */
-	edit_set(&edit, 0, &target->words[1], head.words[1]);
+	duplicates_edit_own(&edit, shell, &list->tids[0]);
 	edit_page(&edit, list_buffer);
 	edit_set(&edit, 1, &list->state, SLOT_DEAD);
 	edit_set(&edit, 1, &list_end(layout, list)->promoted,
@@ -199,24 +274,26 @@ may_be_reused(const PageReader *reader, const DuplicateCursor *cursor, Duplicate
 }
 
 /*
- * Moves a cursor to the present first list of its owner. Copies the owner's own row to *tid,
+ * Moves a cursor to the present first list of its owner. Copies an element's own row to `tids`,
  * because it may have been promoted. Returns the number of rows, 0 or 1.
  */
 static int
-restart_at_owner(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tid)
+restart_at_owner(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids)
 {
 	Slot *slot;
 	Buffer buffer;
-	bool has_row;
+	int n = 0;
 
 	cursor->restart_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
 	cursor->guard = (ChainGuard){0};
-	buffer = node_lock_slot(reader, cursor->owner, PAGE_ELEMENT, BUFFER_LOCK_SHARE, &slot);
-	cursor->list = slot_is_live(slot) ? slot->next : NODE_NONE;
-	*tid = slot->u.heap_tid;
-	has_row = slot->state == SLOT_LIVE && ItemPointerIsValid(tid);
+	buffer = node_lock_slot(reader, cursor->owner, cursor->owner_is_key ? PAGE_KEY : PAGE_ELEMENT,
+							BUFFER_LOCK_SHARE, &slot);
+	cursor->list = slot_is_live(slot) ? slot_list(slot) : NODE_NONE;
+	/* a second row was added after the lists were gone, so the scan's snapshot cannot see it */
+	if (!cursor->owner_is_key && slot->state == SLOT_LIVE && ItemPointerIsValid(&slot->u.heap_tid))
+		tids[n++] = slot->u.heap_tid;
 	page_unlock(buffer);
-	return has_row ? 1 : 0;
+	return n;
 }
 
 int

@@ -13,6 +13,10 @@
  * added before it (slot_older()). So all elements of a key can be read, even those that a search of
  * the graph does not reach.
  *
+ * The rows with a null vector have a further key with the same value, and so have those with a zero
+ * vector (RowClass). These keys are on the same path. They own lists of duplicates instead of
+ * elements, so they cost nothing in an index without such rows.
+ *
  * Invariants:
  *
  * - A key is never removed. Only its entry point, newest element, count and children change. If a
@@ -104,7 +108,7 @@ key_read(PageReader *reader, NodeId key, KeySlot *copy)
  * false if the path ends before. Then the path's word is where the key has to be added.
  */
 static bool
-path_follow(PageReader *reader, const KeyProbe *probe, KeyPath *path, KeySlot *copy)
+path_follow(PageReader *reader, const KeyProbe *probe, RowClass rows, KeyPath *path, KeySlot *copy)
 {
 	while (path->next != NODE_NONE)
 	{
@@ -114,21 +118,21 @@ path_follow(PageReader *reader, const KeyProbe *probe, KeyPath *path, KeySlot *c
 		key_read(reader, path->at, copy);
 		path->word = key_child(probe->hash, path->depth++);
 		path->next = copy->children[path->word];
-		if (probe->equals((char *) (copy + 1), copy->size, probe->arg))
+		if (copy->rows == rows && probe->equals((char *) (copy + 1), copy->size, probe->arg))
 			return true;
 	}
 	return false;
 }
 
 bool
-key_find(PageReader *reader, const KeyProbe *probe, KeyRef *ref)
+key_find(PageReader *reader, const KeyProbe *probe, RowClass rows, KeyRef *ref)
 {
 	KeySlot *copy = palloc(reader_layout(reader)->slot_size);
 	KeyPath path;
 	bool found;
 
 	path_start(reader, probe->hash, &path);
-	found = path_follow(reader, probe, &path, copy);
+	found = path_follow(reader, probe, rows, &path, copy);
 	if (found)
 		*ref = (KeyRef){path.at, copy->entry, copy->newest, copy->count};
 	pfree(copy);
@@ -137,11 +141,11 @@ key_find(PageReader *reader, const KeyProbe *probe, KeyRef *ref)
 
 /* Creates a key and returns its address. It is not part of the tree yet. */
 static NodeId
-create_key(PageReader *reader, const KeyProbe *probe)
+create_key(PageReader *reader, const KeyProbe *probe, RowClass rows)
 {
 	PageEdit edit;
 	SlotPlace place;
-	KeySlot head = {.size = (uint16) probe->size, .state = SLOT_LIVE};
+	KeySlot head = {.size = (uint16) probe->size, .state = SLOT_LIVE, .rows = rows};
 
 	Assert(probe->size <= key_room(reader_layout(reader)));
 	edit_init(&edit, reader);
@@ -173,17 +177,17 @@ path_extend(PageReader *reader, KeyPath *path, NodeId key)
 }
 
 NodeId
-key_make(PageReader *reader, const KeyProbe *probe)
+key_make(PageReader *reader, const KeyProbe *probe, RowClass rows)
 {
 	KeySlot *copy = palloc(reader_layout(reader)->slot_size);
 	NodeId created = NODE_NONE;
 	KeyPath path;
 
 	path_start(reader, probe->hash, &path);
-	while (!path_follow(reader, probe, &path, copy))
+	while (!path_follow(reader, probe, rows, &path, copy))
 	{
 		if (created == NODE_NONE)
-			created = create_key(reader, probe);
+			created = create_key(reader, probe, rows);
 		if (path_extend(reader, &path, created))
 		{
 			path.at = created;
@@ -283,6 +287,7 @@ key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **
 typedef struct FoundKeys
 {
 	PageReader *reader;
+	RowClass rows;
 	KeyRef *refs;
 	int n;
 	int size;
@@ -295,7 +300,7 @@ add_if_found(const KeyProbe *probe, void *arg)
 
 	if (found->n == found->size)
 		found->refs = repalloc_huge(found->refs, (Size) (found->size *= 2) * sizeof(KeyRef));
-	found->n += key_find(found->reader, probe, &found->refs[found->n]);
+	found->n += key_find(found->reader, probe, found->rows, &found->refs[found->n]);
 }
 
 /* Sorts KeyRefs by address, for qsort(). */
@@ -309,9 +314,10 @@ compare_refs(const void *a, const void *b)
 }
 
 int
-key_find_all(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys, KeyRef **refs)
+key_find_all(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys, RowClass rows,
+			 KeyRef **refs)
 {
-	FoundKeys found = {reader, .size = 16};
+	FoundKeys found = {reader, rows, .size = 16};
 
 	found.refs = palloc(found.size * sizeof(KeyRef));
 	key_columns_each(columns, reader->rel, keys, nkeys, add_if_found, &found);

@@ -9,8 +9,8 @@
  *   read.c              GraphStore on pages: reads nodes and estimates their distances
  *   write.c             GraphStore on pages: changes the graph
  *   l2_links.c          links by L2 in a graph of inner products
- *   duplicates.c        lists of rows with equal vectors
- *   kill.c              marks rows that scans have found dead
+ *   duplicates.c        rows with equal vectors, and rows without a vector
+ *   kill.c              marks rows that scans have found dead, or that updates have replaced
  *   rowmap.c            row map: from a row of the table to its node
  *   keys.c              keys: from values of the key columns to their graph
  *
@@ -28,6 +28,7 @@
 #include "access/transam.h"
 #include "compat.h"
 #include "hnsw/graph/graph.h"
+#include "index/column/index_row.h"
 #include "index/column/key_columns.h"
 #include "index/metapage.h"
 #include "index/version.h"
@@ -170,14 +171,27 @@ extern void one_bit_estimate(PageReader *reader, const CodeQuery *query, const N
 /* read.c */
 
 /*
- * The rows of an element at one moment, read with its code. Read without a lock, so the
- * contents are undefined if the slot is being freed or reused. The TID may have TID_KILLED.
+ * Reads the rows of an element without a lock, so the result is undefined if the slot is being
+ * freed or reused. The TIDs may have TID_MARKS. Vacuum may be replacing the heap TID. It is valid
+ * if the word with the state and the further rows is the same before and after.
  */
-typedef struct NodeRow
+static inline NodeRow
+row_read(const Slot *slot)
 {
-	ItemPointerData heap_tid; /* invalid if the element's own row was deleted (SLOT_SHELL) */
-	NodeId duplicates;        /* first list of duplicates, or NODE_NONE */
-} NodeRow;
+	const volatile SlotWords *source = (const SlotWords *) slot;
+	SlotWords head;
+
+	do
+	{
+		head.words[1] = source->words[1];
+		pg_read_barrier();
+		head.words[0] = source->words[0];
+		pg_read_barrier();
+	} while (unlikely(head.words[1] != source->words[1]));
+	if (head.slot.state != SLOT_LIVE)
+		ItemPointerSetInvalid(&head.slot.u.heap_tid);
+	return (NodeRow){head.slot.u.heap_tid, slot_second(&head.slot), slot_list(&head.slot)};
+}
 
 /*
  * Estimates the distances of n nodes, at most GRAPH_MAX_LINKS. Sets out[i] for nodes[i], with
@@ -265,6 +279,14 @@ extern PageStore *page_store_open(Relation index, IndexState *state);
 extern PageStore *page_store_open_another(const PageStore *pages);
 
 /*
+ * Adds a new version of a row to the element of its old version, if the row map leads to that, and
+ * it belongs to the store's key and equals the new element. Otherwise returns false. `old_tid` may
+ * be any valid TID. The caller holds no page lock.
+ */
+extern bool page_store_absorb_version(PageStore *pages, const GraphElement *element,
+									  const ItemPointerData *old_tid);
+
+/*
  * centroids.c. The caller holds no page lock, and no lock of store/locks.c unless it only reads.
  * Vectors have dims floats. A graph without a list has only number 0, and is not changed.
  */
@@ -293,11 +315,16 @@ extern void l2_links_add(PageStore *pages, const float *vector, NodeId node);
 /* duplicates.c */
 
 /*
- * Adds a row to an element whose vector equals the row's. Returns false if the element has been
- * removed, or its slot reused so that `generation` differs. The caller holds no page lock.
+ * Adds a row to an element whose vector equals the row's, or a row without a vector to its key, as
+ * `rows` says. Returns false if the element has been removed, or its slot reused so that
+ * `generation` differs. The caller holds no page lock.
  */
-extern bool duplicates_add(PageReader *reader, NodeId element, int generation,
-						   const NewElement *row);
+extern bool duplicates_add(PageReader *reader, NodeId owner, int generation, RowClass rows,
+						   const ItemPointerData *tid);
+/* Adds to an edit that an element on its first page gets a state, and loses its second row. */
+extern void duplicates_edit_state(PageEdit *edit, Slot *element, SlotState state);
+/* Adds to an edit that an element on its first page gets `own` as its own and only row. */
+extern void duplicates_edit_own(PageEdit *edit, Slot *element, const ItemPointerData *own);
 /*
  * Makes the only row of a shell's only list the element's own row, and marks the list as dead. The
  * caller has locked both pages exclusively.
@@ -321,6 +348,8 @@ extern int duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPoin
  * The caller holds no page lock.
  */
 extern void node_kill_row(PageReader *reader, NodeId node, PageKind kind, const DeadRow *row);
+/* Sets TID_REPLACED if `tid` is an element's own row. The caller holds no page lock. */
+extern void node_mark_replaced(PageReader *reader, NodeId element, const ItemPointerData *tid);
 
 /* rowmap.c */
 
@@ -398,7 +427,7 @@ typedef struct KeyRef
 {
 	NodeId key;
 	NodeId entry;  /* entry point of the key's graph; NODE_NONE: no elements yet */
-	NodeId newest; /* the element that was added last */
+	NodeId newest; /* see KeySlot */
 	uint32 count;  /* estimated number of elements; used for costs only */
 } KeyRef;
 
@@ -406,19 +435,27 @@ typedef struct KeyRef
  * Searches for a key and reads it. Returns false if it does not exist. The caller holds no page
  * lock.
  */
-extern bool key_find(PageReader *reader, const KeyProbe *probe, KeyRef *ref);
+extern bool key_find(PageReader *reader, const KeyProbe *probe, RowClass rows, KeyRef *ref);
 /*
  * Finds the keys that satisfy all conditions of a scan, and returns their number. *refs is
  * allocated in the current context, sorted by address, and has no duplicates. Raises an error if a
  * key column has no condition. The caller holds no page lock.
  */
 extern int key_find_all(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys,
-						KeyRef **refs);
+						RowClass rows, KeyRef **refs);
 /*
  * Returns the address of a key, and adds the key if it does not exist. The caller holds no page
  * lock.
  */
-extern NodeId key_make(PageReader *reader, const KeyProbe *probe);
+extern NodeId key_make(PageReader *reader, const KeyProbe *probe, RowClass rows);
+/* Returns the class of the key that a row belongs to. */
+static inline RowClass
+key_row_class(const IndexRow *row)
+{
+	if (row_has_vector(row))
+		return ROWS_WITH_VECTOR;
+	return row->is_null ? ROWS_NULL : ROWS_ZERO;
+}
 /*
  * Copies the slot of a key, including its value, to `copy`, which has layout.slot_size bytes. The
  * caller holds no page lock.

@@ -111,29 +111,6 @@ page_store_fetch_links(GraphStore *store, NodeId node, int layer)
 }
 
 /*
- * Reads the rows of an element. Vacuum may be replacing the heap TID. It
- * is valid if the word with the state and `next` is the same before and after.
- */
-static inline void
-row_read(Slot *slot, NodeRow *row)
-{
-	const volatile SlotWords *source = (SlotWords *) slot;
-	SlotWords head;
-
-	do
-	{
-		head.words[1] = source->words[1];
-		pg_read_barrier();
-		head.words[0] = source->words[0];
-		pg_read_barrier();
-	} while (unlikely(head.words[1] != source->words[1]));
-	row->heap_tid = head.slot.u.heap_tid;
-	row->duplicates = head.slot.next;
-	if (head.slot.state != SLOT_LIVE)
-		ItemPointerSetInvalid(&row->heap_tid);
-}
-
-/*
  * Reads everything but the code from a slot into *candidate and, if it is not NULL, *row. Returns
  * false if the slot's node is not on the layer.
  */
@@ -141,11 +118,14 @@ static inline bool
 candidate_read(Slot *slot, int layer, Candidate *candidate, NodeRow *row)
 {
 	if (row != NULL)
-		row_read(slot, row);
+		*row = row_read(slot);
 	if (!slot_is_on(slot, layer))
 		return false;
 	candidate->generation = slot->generation;
 	candidate->flags = slot->state == SLOT_DEAD ? CANDIDATE_DEAD : 0;
+	if (unlikely(slot->u.heap_tid.ip_posid & TID_MARKS) && slot->second == 0 &&
+		slot->next == NODE_NONE)
+		candidate->flags |= CANDIDATE_OBSOLETE;
 	return true;
 }
 

@@ -222,7 +222,7 @@ element_equals(PageStore *pages, const GraphElement *element, NodeId node, int g
 	Buffer buffer = node_pin(&pages->reader, node, PAGE_ELEMENT, &slot);
 	bool equal = slot->generation == generation && slot_is_live(slot) &&
 				 memcmp(slot_code(slot), element->code, layout->code_size) == 0;
-	DuplicateCursor duplicates = {node, slot->next};
+	DuplicateCursor duplicates = {node, row_read(slot).duplicates};
 	bool has_vector = page_has_vectors(layout, page_tail(BufferGetPage(buffer)));
 	const void *vector;
 
@@ -242,10 +242,34 @@ page_store_absorb(GraphStore *store, const GraphElement *element, NodeId node, i
 
 	Assert(!pages->reader.lock);
 	if (!element_equals(pages, element, node, generation) ||
-		!duplicates_add(&pages->reader, node, generation, element->stored))
+		!duplicates_add(&pages->reader, node, generation, ROWS_WITH_VECTOR,
+						&element->stored->heap_tid))
 		return false;
 	rowmap_set(&pages->reader, &element->stored->heap_tid, node);
 	return true;
+}
+
+bool
+page_store_absorb_version(PageStore *pages, const GraphElement *element,
+						  const ItemPointerData *old_tid)
+{
+	const PageLayout *layout = reader_layout(&pages->reader);
+	NodeId node;
+	Slot *slot;
+	Buffer buffer;
+	int generation;
+	bool may_be_equal;
+
+	rowmap_find(&pages->reader, &(MapCursor){0}, old_tid, 1, &node);
+	if (node == NODE_NONE)
+		return false;
+	/* no link has led here, so the slot may be in the middle of its reuse */
+	buffer = node_lock_slot(&pages->reader, node, PAGE_ELEMENT, BUFFER_LOCK_SHARE, &slot);
+	generation = slot->generation;
+	may_be_equal =
+		slot_is_live(slot) && (layout->key_offset == 0 || *slot_key(layout, slot) == pages->key);
+	page_unlock(buffer);
+	return may_be_equal && page_store_absorb(&pages->store, element, node, generation);
 }
 
 PageStore *

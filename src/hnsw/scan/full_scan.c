@@ -8,6 +8,8 @@
  *
  * If the scan has no query vector, all distances are equal. Then elements are queued page by page.
  *
+ * The rows without a vector, which follow all others, are read from the lists of their keys.
+ *
  * Locks: a page is pinned while it is read, and share-locked during recovery.
  */
 #include "postgres.h"
@@ -18,22 +20,21 @@
 #include "cacheline.h"
 #include "hnsw/hnsw_scan.h"
 #include "miscadmin.h"
+#include "scan/table_rows.h"
 
 /* Makes an element a candidate; returns false if none of its rows can be returned. */
 static bool
 read_slot(const VectorScan *so, NodeId node, Slot *slot, Candidate *out)
 {
-	bool single = slot->next == NODE_NONE;
-	ItemPointerData tid;
+	NodeRow row = row_read(slot);
 	float dist = 0;
 
 	if (!slot_is_live(slot))
 		return false;
-	/* vacuum changes the TID of a shell before it removes the list */
-	pg_read_barrier();
-	tid = slot->u.heap_tid;
+	scan_unmark_rows(so, &row);
 	/* an element with duplicates may have other rows */
-	if (single && (scan_unmark(so, &tid) || results_exclude(&so->results, &tid)))
+	if (!node_row_is_shared(&row) &&
+		(!ItemPointerIsValid(&row.heap_tid) || results_exclude(&so->results, &row.heap_tid)))
 		return false;
 	if (so->query.given)
 		dist = code_distance(graph_source(so)->by_code, slot_code(slot), NULL);
@@ -110,6 +111,41 @@ read_keys(FullScan *full_scan, VectorScan *so, Candidate *out)
 		reader_unpin(reader, buffer);
 	}
 	return n;
+}
+
+/* Adds the rows in the lists of a key without vectors to the scan's output. */
+static void
+add_lists(VectorScan *so, const KeyRef *key, RowClass rows)
+{
+	DuplicateCursor cursor = {key->key, key->newest, .owner_is_key = true};
+
+	while (cursor.list != NODE_NONE)
+	{
+		RowPlace place = {cursor.list, true};
+		const ItemPointerData *tids;
+		int n = rerank_read_duplicates(so, &cursor, &tids);
+
+		for (int i = 0; i < n; i++)
+			rows_add_vectorless(so, place, &tids[i], rows == ROWS_NULL);
+	}
+}
+
+void
+full_scan_vectorless(VectorScan *so)
+{
+	GraphSource *graph = graph_source(so);
+	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
+
+	for (RowClass rows = ROWS_NULL; rows <= ROWS_ZERO; rows++)
+	{
+		KeyRef *keys;
+		int n = key_find_all(graph->keys.columns, &graph->pages->reader, so->desc->keyData,
+							 so->desc->numberOfKeys, rows, &keys);
+
+		for (int i = 0; i < n; i++)
+			add_lists(so, &keys[i], rows);
+	}
+	MemoryContextSwitchTo(old);
 }
 
 void

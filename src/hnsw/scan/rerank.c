@@ -73,7 +73,7 @@ test_rows(VectorScan *so, const Candidate *candidates, ElementRef *refs, int n, 
 	{
 		const NodeRow *row = &refs[i].row;
 
-		if (!refs[i].valid || row->duplicates != NODE_NONE || !ItemPointerIsValid(&row->heap_tid))
+		if (!refs[i].valid || node_row_is_shared(row) || !ItemPointerIsValid(&row->heap_tid))
 			continue;
 		if (results_exclude(&so->results, &row->heap_tid))
 			tests[i] = REJECTED;
@@ -110,14 +110,13 @@ rerank_in_table(VectorScan *so, Candidate candidate, const NodeRow *row, EarlyTe
 	}
 	if (code_can_estimate(lower))
 	{
-		ScanResult *result =
-			results_add(&so->results, candidate.node, lower, &row->heap_tid, row->duplicates);
+		ScanResult *result = results_add_element(&so->results, candidate.node, lower, row);
 
 		result->is_bound = true;
 		result->is_tested = test == PASSED;
 	}
 	else
-		rows_rerank_element(so, candidate.node, &row->heap_tid, row->duplicates);
+		rows_rerank_element(so, candidate.node, *row);
 }
 
 void
@@ -137,9 +136,7 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 		/* a row of another key is never returned, wherever a link has led */
 		if (so->state->params.nkeys > 0 && !is_key_wanted(so, refs[i].key))
 			refs[i].valid = false;
-		/* the element may have duplicates that pass */
-		if (scan_unmark(so, &refs[i].row.heap_tid))
-			ItemPointerSetInvalid(&refs[i].row.heap_tid);
+		scan_unmark_rows(so, &refs[i].row);
 	}
 	/* a cutoff needs the distances of rows that fail in the table */
 	test_rows(so, candidates, refs, n,
@@ -164,8 +161,8 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 			rerank_in_table(so, candidates[i], &refs[i].row, tests[i]);
 		else if (refs[i].valid)
 		{
-			ScanResult *result = results_add(&so->results, candidates[i].node, refs[i].dist,
-											 &refs[i].row.heap_tid, refs[i].row.duplicates);
+			ScanResult *result =
+				results_add_element(&so->results, candidates[i].node, refs[i].dist, &refs[i].row);
 
 			result->is_tested = tests[i] == PASSED;
 			if (ItemPointerIsValid(&result->heap_tid) && is_row_expected(so, &candidates[i]))

@@ -7,7 +7,7 @@
  * each step, until the scan has its rows. So a query with a LIMIT reads few of their pages.
  *
  * An entry of the row map may be outdated, so the element is used only if it has the row's TID,
- * itself or in its lists of duplicates. Rows whose element was not found are read from the table.
+ * itself or among its duplicates. Rows whose element was not found are read from the table.
  * So each row of the TID set is returned.
  *
  * Locks: none.
@@ -64,9 +64,12 @@ note_duplicates(VectorScan *so, RowSource *source, NodeId element, const NodeRow
 {
 	GraphSource *graph = graph_source(so);
 	DuplicateCursor cursor = {element, row->duplicates};
+	ItemPointerData second = tid_unmarked(&row->second_tid);
 
 	if (tidset_has(source->tid_set, &row->heap_tid))
 		tidset_add(source->duplicates, &row->heap_tid);
+	if (ItemPointerIsValid(&second) && tidset_has(source->tid_set, &second))
+		tidset_add(source->duplicates, &second);
 	while (cursor.list != NODE_NONE)
 	{
 		int n = duplicates_next(&graph->pages->reader, &cursor, graph->tids);
@@ -102,7 +105,7 @@ read_elements(VectorScan *so, RowSource *source, const MappedRow *rows, int n)
 		bool is_live = found[i].node != NODE_NONE && !(found[i].flags & CANDIDATE_DEAD);
 		bool is_killed = is_live && scan_unmark(so, &row->heap_tid);
 		bool is_own = is_live && memcmp(&row->heap_tid, &rows[i].tid, sizeof(ItemPointerData)) == 0;
-		bool is_shared = is_live && row->duplicates != NODE_NONE;
+		bool is_shared = is_live && node_row_is_shared(row);
 
 		/* an element may be read for several rows, and gain or lose duplicates in between */
 		if ((is_shared || (is_own && !is_killed)) && visited_add(&source->queued, nodes[i]))

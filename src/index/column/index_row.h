@@ -20,11 +20,12 @@ typedef struct IndexRow
 	ItemPointerData tid;
 	Datum *values; /* of all columns of the index */
 	bool *isnull;
-	float *vector;          /* of a row that has only one; otherwise use element_get() */
-	ElementVectors vectors; /* their buffer is `vector` */
-	const char *included;   /* NULL if the index has no included columns */
-	bool is_null;           /* its vector is null */
-	bool is_unchanged;      /* a hint: it comes from an UPDATE that names no indexed column */
+	float *vector;           /* of a row that has only one; otherwise use element_get() */
+	ElementVectors vectors;  /* their buffer is `vector` */
+	const char *included;    /* NULL if the index has no included columns */
+	bool is_null;            /* its vector is null */
+	bool is_unchanged;       /* a hint: it comes from an UPDATE that names no indexed column */
+	ItemPointerData old_tid; /* of the version that the row replaces; invalid if unknown */
 } IndexRow;
 
 /*
