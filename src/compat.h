@@ -407,10 +407,12 @@ typedef struct BitmapPages
 	Query *parse, const char *query_string, int cursor_options, ParamListInfo params, \
 		ExplainState *explain
 #define PLANNER_ARGUMENTS(query) query, query_string, cursor_options, params, explain
+#define PLAN_QUERY(query) planner(query, "", 0, NULL, NULL)
 #else
 #define PLANNER_PARAMETERS \
 	Query *parse, const char *query_string, int cursor_options, ParamListInfo params
 #define PLANNER_ARGUMENTS(query) query, query_string, cursor_options, params
+#define PLAN_QUERY(query) planner(query, "", 0, NULL)
 #endif
 
 /* The query of an SQL function in FROM, or NULL if it cannot be inlined. */
@@ -610,16 +612,29 @@ drop_idle_permissions(PlannedStmt *stmt)
 #define DROP_IDLE_PERMISSIONS(stmt) ((void) (stmt))
 #endif
 
+/* Gives a query the only table of a ParseState, without a check of privileges. */
+#if PG_VERSION_NUM >= 160000
+#define TAKE_UNCHECKED_TABLE(query, state)                                                 \
+	((query)->rtable = (state)->p_rtable, (query)->rteperminfos = (state)->p_rteperminfos, \
+	 linitial_node(RTEPermissionInfo, (query)->rteperminfos)->requiredPerms = 0)
+#else
+#define TAKE_UNCHECKED_TABLE(query, state) \
+	((query)->rtable = (state)->p_rtable,  \
+	 linitial_node(RangeTblEntry, (query)->rtable)->requiredPerms = 0)
+#endif
+
 /* --- The executor --- */
 
-/* The parameters of ExecutorRun_hook, and the arguments of the next hook. */
+/* The parameters of ExecutorRun_hook, the arguments of the next hook, and a whole run. */
 #if PG_VERSION_NUM >= 180000
 #define EXECUTOR_RUN_PARAMETERS QueryDesc *query, ScanDirection direction, uint64 count
 #define EXECUTOR_RUN_ARGUMENTS query, direction, count
+#define EXECUTOR_RUN_ALL(query) ExecutorRun(query, ForwardScanDirection, 0)
 #else
 #define EXECUTOR_RUN_PARAMETERS \
 	QueryDesc *query, ScanDirection direction, uint64 count, bool execute_once
 #define EXECUTOR_RUN_ARGUMENTS query, direction, count, execute_once
+#define EXECUTOR_RUN_ALL(query) ExecutorRun(query, ForwardScanDirection, 0, true)
 #endif
 
 /* Gives an executor's state the tables of a plan. */

@@ -75,6 +75,7 @@ static const IndexKind inverted_kind = {
 	.latest_version = HNSWC_VERSION,
 	.stores_terms = true,
 	.is_exact = true,
+	.define_options = inverted_define_options,
 	.options = inverted_options,
 	.choose_params = inverted_choose_params,
 	.settings = inverted_settings,
@@ -141,6 +142,7 @@ static const IndexAmRoutine inverted_routine = {
 	COMMON_MEMBERS,
 	.amoptions = inverted_options,
 	.ambuildphasename = inverted_phase_name,
+	.amgetbitmap = inverted_get_bitmap,
 	.amparallelvacuumoptions = VACUUM_OPTION_PARALLEL_BULKDEL,
 };
 

@@ -20,6 +20,9 @@
 
 #define HNSWC_MAX_RECALL 0.999
 
+/* Strategy number of the operator that is true if a row has a term of the query. */
+#define HNSWC_MATCH_STRATEGY 7
+
 /* The value of an option that was not given. */
 #define OPTION_NOT_GIVEN (-1)
 
@@ -33,7 +36,8 @@ typedef struct IndexOptions
 	int bits;      /* CodeSpec.bits */
 	int rerank;    /* RerankSource */
 	double recall;
-	int calibration; /* offset of a string, see calibration.c; 0: none */
+	int calibration;    /* offset of a string, see calibration.c; 0: none */
+	bool reveal_counts; /* only for kinds that store terms; see planner/term_access.h */
 } IndexOptions;
 
 /* Their entries in a kind's array of relopt_parse_elt. */

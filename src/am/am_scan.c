@@ -41,12 +41,9 @@ hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys, int no
 		memmove(scan->keyData, keys, scan->numberOfKeys * sizeof(ScanKeyData));
 	if (orderbys && scan->numberOfOrderBys > 0)
 		memmove(scan->orderByData, orderbys, scan->numberOfOrderBys * sizeof(ScanKeyData));
+	/* a bitmap scan needs nothing more */
 	if (scan->numberOfOrderBys == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot scan index \"%s\" without order", RelationGetRelationName(index)),
-				 errhint("Add an ORDER BY clause with the distance operator of the index's "
-						 "operator class.")));
+		return;
 	/* a superuser may have added operators for other types to the family */
 	type = scan->orderByData[0].sk_subtype;
 	if (OidIsValid(type) && type != index->rd_opcintype[element_column(index)] &&
@@ -87,6 +84,12 @@ hnswgettuple(IndexScanDesc scan, ScanDirection dir)
 	bool found;
 
 	Assert(ScanDirectionIsForward(dir));
+	if (scan->numberOfOrderBys == 0)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("cannot scan index \"%s\" without order",
+							   RelationGetRelationName(scan->indexRelation)),
+						errhint("Add an ORDER BY clause with the distance operator of the index's "
+								"operator class.")));
 	counters_enter(&call);
 	if (!scan_is_started(so))
 	{

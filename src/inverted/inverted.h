@@ -12,6 +12,11 @@
 #include "inverted/inverted_store.h"
 #include "scan/scan.h"
 
+/* inverted_bitmap.c */
+
+/* amgetbitmap: adds the rows that have a word of the scan's query, and returns their number. */
+extern int64 inverted_get_bitmap(IndexScanDesc scan, TIDBitmap *bitmap);
+
 /* inverted_build.c */
 
 extern const BuildMethods inverted_build_methods;
@@ -28,8 +33,6 @@ extern BlockNumber inverted_prewarm(PageReader *reader, PrewarmWhat what);
 
 /* inverted_index.c */
 
-/* Raises an error for any option if `validate` is set. Returns NULL. */
-extern bytea *inverted_options(Datum reloptions, bool validate);
 extern void inverted_choose_params(const IndexOptions *options, const ElementType *type,
 								   bool is_table_cheap, IndexParams *params);
 extern void inverted_settings(Relation index, double rows, ScanSettings *settings);
@@ -47,6 +50,11 @@ extern bool inverted_insert(Relation heap, Relation index, IndexState *state, co
  * The caller holds the maintenance lock.
  */
 extern void inverted_flush(InvertedStore *store);
+
+/* inverted_options.c */
+
+extern void inverted_define_options(void);
+extern bytea *inverted_options(Datum reloptions, bool validate);
 
 /* inverted_scan.c */
 

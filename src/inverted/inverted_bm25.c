@@ -1,10 +1,10 @@
 /*
- * inverted_bm25.c: bm25_query() parses a text, and weighs its words by the statistics of indexes.
+ * inverted_bm25.c: bm25_query() parses a text, and weighs its words by the statistics of a table.
  *
  * A word's weight is the number of its positions in the text, times its inverse document frequency
  * ln(1 + (N - n + 0.5) / (n + 0.5)). N is the number of rows, and n the number of those with the
- * word. Both include dead and uncommitted rows, and a row that is moved during the walk may count
- * twice, but then in both.
+ * word. In an index, both include dead and uncommitted rows, and a row that is moved during the
+ * walk may count twice, but then in both. For a prefix, n is the sum over its words, at most N.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -14,81 +14,63 @@
 
 #include "access/genam.h"
 #include "inverted/inverted_bm25.h"
-#include "inverted/inverted_matches.h"
 #include "type/bm25_terms.h"
-#include "utils/builtins.h"
-#include "utils/syscache.h"
+#include "utils/memutils.h"
 
-/* Returns the statistics of a query's terms in some opened indexes, and closes these. */
-static WordStatistics
-read_statistics(const Bm25Weights *query, List *indexes)
+/* Adds the statistics of some Bm25Indexes to *sum. */
+static void
+count_indexes(const List *indexes, const Bm25Weights *query, WordStatistics *sum)
 {
 	QueryTerms terms = bm25_query_terms((const struct varlena *) query);
-	WordStatistics statistics = {.nmatches = palloc0(query->n * sizeof(double))};
-	ListCell *cell;
+	List *key_sets = inverted_bm25_key_sets(indexes);
+	MemoryContext cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "bm25_query index", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(cxt);
+	ListCell *index;
+	ListCell *keys;
 
-	foreach (cell, indexes)
+	forboth(index, indexes, keys, key_sets)
 	{
-		inverted_add_statistics(lfirst(cell), NULL, &terms, &statistics);
-		index_close(lfirst(cell), NoLock);
+		inverted_add_statistics(((Bm25Index *) lfirst(index))->index, lfirst(keys), &terms, sum);
+		MemoryContextReset(cxt);
 	}
-	return statistics;
-}
-
-/* Returns the lexemes of the query's text, each with the number of its positions as its weight. */
-static Bm25Weights *
-parse_query(const Bm25Arguments *arguments)
-{
-	Bm25Constants constants = {
-		.k1 = arguments->k1, .b = arguments->b, .mean_length = 1, .mean_weight = 1};
-	TSVector words = DatumGetTSVector(DirectFunctionCall2(
-		to_tsvector_byid, ObjectIdGetDatum(arguments->config), PointerGetDatum(arguments->query)));
-	Bm25Lexeme *lexemes = palloc(words->size * sizeof(Bm25Lexeme));
-
-	for (int i = 0; i < words->size; i++)
-	{
-		const WordEntry *entry = &words->entries[i];
-
-		lexemes[i] = (Bm25Lexeme){.text = STRPTR(words) + entry->pos,
-								  .length = entry->len,
-								  .weight = (float) POSDATALEN(words, entry)};
-	}
-	return bm25_weights_make(&constants, lexemes, words->size);
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(cxt);
 }
 
 static Bm25Weights *
 compute_weights(const Bm25Arguments *arguments)
 {
-	Bm25Weights *query;
-	WordStatistics statistics;
+	Bm25Weights *query = inverted_bm25_parse(arguments);
+	Bm25Source source = inverted_bm25_open_source(arguments);
+	WordStatistics sum = {.nmatches = palloc0(query->n * sizeof(double))};
+	ListCell *cell;
 
-	if (!SearchSysCacheExists1(TSCONFIGOID, ObjectIdGetDatum(arguments->config)))
-		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
-						errmsg("text search configuration with OID %u does not exist",
-							   arguments->config)));
-	query = parse_query(arguments);
-	statistics =
-		read_statistics(query, inverted_bm25_open_indexes(arguments->source, arguments->column));
+	if (source.lacks_index)
+		inverted_bm25_count_rows(&source, query, &sum);
+	else
+		count_indexes(source.indexes, query, &sum);
+	foreach (cell, source.indexes)
+		index_close(((Bm25Index *) lfirst(cell))->index, NoLock);
 	/* the limits only matter if an index is corrupted */
-	if (statistics.length > 0 && statistics.npositions > 0)
+	if (sum.nrows > 0 && sum.length > 0 && sum.npositions > 0)
 	{
-		query->constants.mean_length = statistics.length / statistics.nrows;
+		query->constants.mean_length = sum.length / sum.nrows;
 		query->constants.mean_weight =
-			Min(Max(statistics.length / statistics.npositions, 1), BM25_MAX_POSITION_WEIGHT);
+			Min(Max(sum.length / sum.npositions, 1), BM25_MAX_POSITION_WEIGHT);
 	}
 	for (int i = 0; i < query->n; i++)
 	{
-		double n = Min(statistics.nmatches[i], statistics.nrows);
+		double n = Min(sum.nmatches[i], sum.nrows);
 
-		BM25_WEIGHTS(query)[i] *= log1p((statistics.nrows - n + 0.5) / (n + 0.5));
+		BM25_WEIGHTS(query)[i] *= log1p((sum.nrows - n + 0.5) / (n + 0.5));
 	}
 	return query;
 }
 
 /* Returns null if any argument but the last one is null. */
-PG_FUNCTION_INFO_V1(inverted_bm25_query);
-Datum
-inverted_bm25_query(PG_FUNCTION_ARGS)
+static Datum
+weigh_text(FunctionCallInfo fcinfo, bool has_prefix)
 {
 	Bm25Arguments arguments;
 
@@ -102,6 +84,21 @@ inverted_bm25_query(PG_FUNCTION_ARGS)
 		.k1 = PG_GETARG_FLOAT8(3),
 		.b = PG_GETARG_FLOAT8(4),
 		.column = PG_ARGISNULL(5) ? NULL : NameStr(*PG_GETARG_NAME(5)),
+		.has_prefix = has_prefix,
 	};
 	PG_RETURN_POINTER(inverted_bm25_cached(fcinfo->flinfo, &arguments, compute_weights));
+}
+
+PG_FUNCTION_INFO_V1(inverted_bm25_query);
+Datum
+inverted_bm25_query(PG_FUNCTION_ARGS)
+{
+	return weigh_text(fcinfo, false);
+}
+
+PG_FUNCTION_INFO_V1(inverted_bm25_prefix_query);
+Datum
+inverted_bm25_prefix_query(PG_FUNCTION_ARGS)
+{
+	return weigh_text(fcinfo, true);
 }

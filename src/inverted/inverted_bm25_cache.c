@@ -8,22 +8,28 @@
  * with the stable functions that it calls. A later statement has the same snapshot only if it sees
  * the same rows, and then it may as well get the same results.
  *
- * Each call site pins the entry that it has used last, until its plan ends. Other entries are
+ * That does not hold for a restricted user, whose policies may read settings such as app.tenant.
+ * Such a result belongs to the user and to one run of a plan. A call outside of a plan, such as a
+ * simple expression of PL/pgSQL, cannot tell when its statement ends, and caches nothing.
+ *
+ * Each call site pins its first and its last entry, until its plan ends. Other entries are
  * evicted when they exceed work_mem, the least recently used first, or by a later transaction.
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "common/hashfn.h"
 #include "inverted/inverted_bm25.h"
 #include "lib/ilist.h"
 #include "miscadmin.h"
+#include "query/running_plan.h"
 #include "storage/proc.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
 /* The part of a key that is compared as bytes. */
-typedef struct FixedKey
+typedef struct KeyHeader
 {
 	/*
 	 * The snapshot. If two have the same xmax, the later one lists some of the transactions that
@@ -33,26 +39,32 @@ typedef struct FixedKey
 	CommandId command;
 	TransactionId xmax;
 	uint32 nrunning;
+	/* For a restricted user: CallSite.run and the user. Otherwise zeros. */
+	uint64 run;
+	Oid user;
+	uint32 retired; /* 0, or a number that keeps any call from finding the entry */
 	/* The arguments. */
 	Oid source;
 	Oid config;
 	double k1;
 	double b;
 	NameData column;
-	int has_column;
+	int16 has_column;
+	int16 has_prefix;
 	int length; /* of the text */
-} FixedKey;
+} KeyHeader;
 
 typedef struct CacheKey
 {
-	FixedKey fixed;
+	KeyHeader fixed;
 	const char *text;
 } CacheKey;
 
 typedef struct CacheEntry
 {
 	CacheKey key;
-	Bm25Weights *value; /* the key's text follows it in the same allocation */
+	Bm25Weights *value;              /* the key's text follows it in the same allocation */
+	SubTransactionId subtransaction; /* in which it was computed */
 	int npins;
 	dlist_node node; /* in `unpinned`, if there are no pins */
 } CacheEntry;
@@ -60,8 +72,12 @@ typedef struct CacheEntry
 /* FmgrInfo.fn_extra */
 typedef struct CallSite
 {
-	CacheEntry *entry; /* NULL before the first result */
-	Oid user;          /* who has been allowed to see it */
+	CacheEntry *first; /* its first result, which it returns without copying it; NULL before that */
+	CacheEntry *entry; /* its last result */
+	Oid user;          /* who has been allowed to see that */
+	MemoryContext cxt; /* FmgrInfo.fn_mcxt */
+	uint64 run;        /* a number that it shares only with the other sites in that context */
+	dlist_node node;   /* in `sites` */
 	MemoryContextCallback callback;
 } CallSite;
 
@@ -70,6 +86,8 @@ static HTAB *entries = NULL;
 /* The entries without pins, the least recently used first, and their size in bytes. */
 static dlist_head unpinned = DLIST_STATIC_INIT(unpinned);
 static Size unpinned_size = 0;
+/* All call sites, the newest first. */
+static dlist_head sites = DLIST_STATIC_INIT(sites);
 
 static CacheKey
 make_key(const Bm25Arguments *arguments)
@@ -84,10 +102,11 @@ make_key(const Bm25Arguments *arguments)
 							  .k1 = arguments->k1,
 							  .b = arguments->b,
 							  .has_column = arguments->column != NULL,
+							  .has_prefix = arguments->has_prefix,
 							  .length = VARSIZE_ANY_EXHDR(arguments->query)},
 					.text = VARDATA_ANY(arguments->query)};
 
-	StaticAssertStmt(sizeof(FixedKey) == 48 + NAMEDATALEN, "a key has no padding");
+	StaticAssertStmt(sizeof(KeyHeader) == 64 + NAMEDATALEN, "a key has no padding");
 	if (arguments->column != NULL)
 		strlcpy(NameStr(key.fixed.column), arguments->column, NAMEDATALEN);
 	return key;
@@ -99,7 +118,7 @@ hash_key(const void *pointer, Size size)
 {
 	const CacheKey *key = pointer;
 
-	return hash_combine(hash_bytes((const unsigned char *) &key->fixed, sizeof(FixedKey)),
+	return hash_combine(hash_bytes((const unsigned char *) &key->fixed, sizeof(KeyHeader)),
 						hash_bytes((const unsigned char *) key->text, key->fixed.length));
 }
 
@@ -110,8 +129,35 @@ compare_keys(const void *first, const void *second, Size size)
 	const CacheKey *a = first;
 	const CacheKey *b = second;
 
-	return memcmp(&a->fixed, &b->fixed, sizeof(FixedKey)) != 0 ||
+	return memcmp(&a->fixed, &b->fixed, sizeof(KeyHeader)) != 0 ||
 		   memcmp(a->text, b->text, a->fixed.length) != 0;
+}
+
+/*
+ * A SubXactCallback. The rollback of a subtransaction that has written restores earlier rows, or
+ * the file before a TRUNCATE, but the next statement may have the same snapshot as the last one.
+ * Statements that began before those writes keep their results.
+ */
+static void
+retire_rolled_back(SubXactEvent event, SubTransactionId aborted, SubTransactionId parent, void *arg)
+{
+	static uint32 nretired = 0;
+	HASH_SEQ_STATUS status;
+	CacheEntry *entry;
+
+	if (event != SUBXACT_EVENT_ABORT_SUB || !TransactionIdIsValid(GetCurrentTransactionIdIfAny()))
+		return;
+	hash_seq_init(&status, entries);
+	while ((entry = hash_seq_search(&status)) != NULL)
+	{
+		CacheKey key = entry->key;
+
+		if (key.fixed.retired != 0 || entry->subtransaction < aborted ||
+			key.fixed.command != GetCurrentCommandId(false))
+			continue;
+		key.fixed.retired = ++nretired;
+		hash_update_hash_key(entries, entry, &key);
+	}
 }
 
 static void
@@ -126,6 +172,7 @@ create_cache(void)
 	control.hcxt = cache_cxt;
 	entries = hash_create("bm25_query results", 16, &control,
 						  HASH_ELEM | HASH_FUNCTION | HASH_COMPARE | HASH_CONTEXT);
+	RegisterSubXactCallback(retire_rolled_back, NULL);
 }
 
 static Size
@@ -152,15 +199,17 @@ unpin_entry(CacheEntry *entry)
 	unpinned_size += entry_size(entry);
 }
 
-/* A MemoryContextCallbackFunction that removes the pin of a CallSite. */
+/* A MemoryContextCallbackFunction that ends a CallSite. */
 static void
 release_site(void *arg)
 {
 	CallSite *site = arg;
 
-	if (site->entry != NULL)
-		unpin_entry(site->entry);
-	site->entry = NULL;
+	dlist_delete(&site->node);
+	if (site->first == NULL)
+		return;
+	unpin_entry(site->first);
+	unpin_entry(site->entry);
 }
 
 static void
@@ -181,19 +230,52 @@ evict_entries(void)
 	}
 }
 
-/* Adds copies of a key and its value to the cache. Returns the entry, which has one pin. */
+/* Returns the entry for a key with one more pin, or NULL. */
+static CacheEntry *
+find_entry(const CacheKey *key)
+{
+	CacheEntry *entry = hash_search(entries, key, HASH_FIND, NULL);
+
+	if (entry != NULL)
+		pin_entry(entry);
+	return entry;
+}
+
+/* Adds copies of a key and its value to the cache. Returns the entry with one more pin. */
 static CacheEntry *
 add_entry(CacheKey key, const Bm25Weights *value)
 {
-	char *copy = MemoryContextAlloc(cache_cxt, VARSIZE(value) + key.fixed.length);
-	CacheEntry *entry;
+	/* user code may have made the same call while the value was computed */
+	CacheEntry *entry = find_entry(&key);
+	char *copy;
 
+	if (entry != NULL)
+		return entry;
+	copy = MemoryContextAlloc(cache_cxt, VARSIZE(value) + key.fixed.length);
 	memcpy(copy, value, VARSIZE(value));
 	key.text = memcpy(copy + VARSIZE(value), key.text, key.fixed.length);
 	entry = hash_search(entries, &key, HASH_ENTER, NULL);
 	entry->value = (Bm25Weights *) copy;
+	entry->subtransaction = GetCurrentSubTransactionId();
 	entry->npins = 1;
 	return entry;
+}
+
+/* Returns CallSite.run for a new site in a context. Its address may have been used before. */
+static uint64
+run_of_context(MemoryContext cxt)
+{
+	static uint64 nruns = 0;
+	dlist_iter each;
+
+	dlist_foreach(each, &sites)
+	{
+		const CallSite *site = dlist_container(CallSite, node, each.cur);
+
+		if (site->cxt == cxt)
+			return site->run;
+	}
+	return ++nruns;
 }
 
 static CallSite *
@@ -204,33 +286,64 @@ call_site(FmgrInfo *call)
 	if (site != NULL)
 		return site;
 	site = MemoryContextAllocZero(call->fn_mcxt, sizeof(CallSite));
+	site->cxt = call->fn_mcxt;
+	site->run = run_of_context(site->cxt);
+	dlist_push_head(&sites, &site->node);
 	site->callback = (MemoryContextCallback){.func = release_site, .arg = site};
 	MemoryContextRegisterResetCallback(call->fn_mcxt, &site->callback);
 	return call->fn_extra = site;
 }
 
-Bm25Weights *
+/* Returns true if a site's last result is also that for a key without `run` and `user`. */
+static bool
+repeats_last_call(const CallSite *site, CacheKey key)
+{
+	if (site->entry == NULL || site->user != GetUserId())
+		return false;
+	key.fixed.run = site->entry->key.fixed.run;
+	key.fixed.user = site->entry->key.fixed.user;
+	return compare_keys(&site->entry->key, &key, 0) == 0;
+}
+
+/* Makes an entry a site's last result. The site takes over one pin. */
+static void
+remember_entry(CallSite *site, CacheEntry *entry)
+{
+	if (site->first == NULL)
+		pin_entry(site->first = entry);
+	else
+		unpin_entry(site->entry);
+	site->entry = entry;
+	site->user = GetUserId();
+	evict_entries();
+}
+
+const Bm25Weights *
 inverted_bm25_cached(FmgrInfo *call, const Bm25Arguments *arguments,
 					 Bm25Weights *(*compute)(const Bm25Arguments *) )
 {
 	CallSite *site = call_site(call);
 	CacheKey key = make_key(arguments);
-	CacheEntry *entry = site->entry;
+	const Bm25Weights *value;
 
-	if (entry == NULL || site->user != GetUserId() || compare_keys(&entry->key, &key, 0) != 0)
+	if (!repeats_last_call(site, key))
 	{
-		inverted_bm25_require_access(arguments->source);
+		CacheEntry *entry;
+
+		if (inverted_bm25_is_restricted(arguments->source))
+		{
+			if (!running_has_call(call))
+				return compute(arguments);
+			key.fixed.run = site->run;
+			key.fixed.user = GetUserId();
+		}
 		if (entries == NULL)
 			create_cache();
-		entry = hash_search(entries, &key, HASH_FIND, NULL);
-		if (entry != NULL)
-			pin_entry(entry);
-		else
-			entry = add_entry(key, compute(arguments));
-		release_site(site);
-		site->entry = entry;
-		site->user = GetUserId();
-		evict_entries();
+		entry = find_entry(&key);
+		remember_entry(site, entry != NULL ? entry : add_entry(key, compute(arguments)));
 	}
-	return memcpy(palloc(VARSIZE(entry->value)), entry->value, VARSIZE(entry->value));
+	/* a long query would otherwise be copied for each row, and kept once for each partition */
+	value = site->entry->value;
+	return site->entry == site->first ? value
+									  : memcpy(palloc(VARSIZE(value)), value, VARSIZE(value));
 }

@@ -4,7 +4,8 @@
  *
  * The first table that has a suitable index decides which column or expression is meant. That is
  * the source itself, unless only its partitions have indexes. Each table with rows then needs an
- * index on the same expression.
+ * index on the same expression. Under row-level security, planner/term_access.h says which of
+ * these the user may read.
  *
  * Locks: AccessShareLock on each table and then on its indexes, until the end of the transaction.
  */
@@ -16,16 +17,22 @@
 #include "access/xlog.h"
 #include "admin/admin.h"
 #include "catalog/index.h"
+#include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_type.h"
+#include "index/column/definition.h"
+#include "index/version.h"
 #include "inverted/inverted_bm25.h"
 #include "miscadmin.h"
 #include "optimizer/optimizer.h"
+#include "planner/term_access.h"
 #include "query/hidden_rows.h"
 #include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
 
 /* The properties that all indexes of a source must share. */
 typedef struct Wanted
@@ -33,6 +40,7 @@ typedef struct Wanted
 	Oid table;         /* the source, or its table */
 	AttrNumber column; /* that the indexes have to use, or InvalidAttrNumber */
 	Expr *expression;  /* that they index, with the columns of `table`; NULL until it is known */
+	List *policies;    /* the user's conditions for `table` */
 } Wanted;
 
 /* Returns the table of an index, or the relation itself. Raises an error if it does not exist. */
@@ -51,22 +59,42 @@ table_of(Oid relation)
 }
 
 /* A query of the table also returns the rows of its children, so their privileges do not matter. */
-void
-inverted_bm25_require_access(Oid source)
+bool
+inverted_bm25_is_restricted(Oid source)
 {
 	Oid table = table_of(source);
 
-	if (!RELATION_OWNERCHECK(table, GetUserId()) && hidden_rows_in_table(table))
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			 errmsg("permission denied for the word statistics of table \"%s\"",
-					get_rel_name(table)),
-			 errdetail("They reveal the words of all rows, so they require ownership of the "
-					   "table, or SELECT on it without row-level security."),
-			 errhint("The owner can grant access with a STABLE SECURITY DEFINER function that "
-					 "has a fixed search_path and calls bm25_query().  Call that function as "
-					 "(SELECT ...).  Its users can then find out which words hidden rows have.")));
+	return !RELATION_OWNERCHECK(table, GetUserId()) && hidden_rows_in_table(table);
+}
+
+/* Raises an error unless the user may select a column of a table, and those that `exprs` use. */
+static void
+require_columns(Oid table, List *exprs)
+{
+	Oid user = GetUserId();
+	bool has_table = pg_class_aclcheck(table, user, ACL_SELECT) == ACLCHECK_OK;
+	bool is_allowed = SCHEMA_ACLCHECK(get_rel_namespace(table), user, ACL_USAGE) == ACLCHECK_OK &&
+					  (has_table || pg_attribute_aclcheck_all(table, user, ACL_SELECT,
+															  ACLMASK_ANY) == ACLCHECK_OK);
+	ListCell *cell;
+
+	foreach (cell, has_table ? NIL : pull_var_clause((Node *) exprs, 0))
+	{
+		AttrNumber column = lfirst_node(Var, cell)->varattno;
+
+		is_allowed &= (column == InvalidAttrNumber
+						   ? pg_attribute_aclcheck_all(table, user, ACL_SELECT, ACLMASK_ALL)
+						   : pg_attribute_aclcheck(table, column, user, ACL_SELECT)) == ACLCHECK_OK;
+	}
+	if (!is_allowed)
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied for the word statistics of table \"%s\"",
+						get_rel_name(table)),
+				 errdetail("They require SELECT on the table or on the indexed columns."),
+				 errhint("For users of a view, the owner can create a STABLE SECURITY DEFINER "
+						 "function that has a fixed search_path and calls bm25_query().  Its users "
+						 "can then find out which words all rows have.")));
 }
 
 /* Opens a locked table. Raises an error if this server does not have its rows. */
@@ -98,8 +126,8 @@ open_table(Oid oid)
 static bool
 is_bm25_index(Relation index)
 {
-	return index->rd_opcintype[0] == TSVECTOROID && kind_of(index) != NULL &&
-		   kind_of(index)->stores_terms;
+	return kind_of(index) != NULL && kind_of(index)->stores_terms &&
+		   index->rd_opcintype[element_column(index)] == TSVECTOROID;
 }
 
 /*
@@ -137,29 +165,65 @@ typedef struct Choice
 	Expr *expression; /* from indexed_expression() */
 } Choice;
 
-/* Opens the valid BM25 indexes of a table that are not partial and use wanted->column, by age. */
+/*
+ * Returns the OIDs of a table's valid indexes that end with a tsvector and are not partial, by age.
+ *
+ * REINDEX CONCURRENTLY makes one index valid and another one invalid at once. The relation cache
+ * may have each of them from another time, and so show neither. One scan of the catalog cannot.
+ */
+static List *
+list_indexes(Relation table)
+{
+	Relation catalog = table_open(IndexRelationId, AccessShareLock);
+	List *oids = NIL;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple tuple;
+
+	ScanKeyInit(&key, Anum_pg_index_indrelid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(RelationGetRelid(table)));
+	scan = systable_beginscan(catalog, IndexIndrelidIndexId, true, NULL, 1, &key);
+	while ((tuple = systable_getnext(scan)) != NULL)
+	{
+		Datum values[Natts_pg_index];
+		bool is_null[Natts_pg_index];
+		const FormData_pg_index *index = (const FormData_pg_index *) GETSTRUCT(tuple);
+		const oidvector *classes;
+
+		heap_deform_tuple(tuple, RelationGetDescr(catalog), values, is_null);
+		classes = (const oidvector *) DatumGetPointer(values[Anum_pg_index_indclass - 1]);
+		if (index->indisvalid && is_null[Anum_pg_index_indpred - 1] &&
+			get_opclass_input_type(classes->values[index->indnkeyatts - 1]) == TSVECTOROID)
+			oids = lappend_oid(oids, index->indexrelid);
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	list_sort(oids, list_oid_cmp);
+	return oids;
+}
+
+/* Opens the BM25 indexes of list_indexes() that use wanted->column. Returns a list of Choices. */
 static List *
 open_choices(Relation table, const Wanted *wanted)
 {
 	List *choices = NIL;
 	ListCell *cell;
 
-	/* the list is sorted by OID */
-	foreach (cell, RelationGetIndexList(table))
+	foreach (cell, list_indexes(table))
 	{
-		Oid class = get_index_column_opclass(lfirst_oid(cell), 1);
 		Choice *choice = palloc0(sizeof(Choice));
 
-		/*
-		 * Do not wait for the locks of unrelated indexes. On a standby, the table's lock does not
-		 * keep an index from being dropped concurrently.
-		 */
-		if (OidIsValid(class) && get_opclass_input_type(class) == TSVECTOROID)
-			choice->index = try_relation_open(lfirst_oid(cell), AccessShareLock);
+		/* on a standby, the table's lock does not keep an index from being dropped concurrently */
+		choice->index = try_relation_open(lfirst_oid(cell), AccessShareLock);
 		if (choice->index == NULL)
-			continue;
-		if (is_bm25_index(choice->index) && choice->index->rd_index->indisvalid &&
-			heap_attisnull(choice->index->rd_indextuple, Anum_pg_index_indpred, NULL))
+		{
+			for (int i = 0; i < list_length(choices); i++)
+				index_close(((Choice *) list_nth(choices, i))->index, NoLock);
+			check_stack_depth();
+			InvalidateCatalogSnapshot();
+			return open_choices(table, wanted);
+		}
+		if (is_bm25_index(choice->index))
 			choice->expression = indexed_expression(choice->index, wanted);
 		if (choice->expression != NULL)
 			choices = lappend(choices, choice);
@@ -203,14 +267,14 @@ choose_expression(Relation table, const List *choices, const Wanted *wanted)
 }
 
 /*
- * Opens the oldest index of a table that has the wanted expression, or returns NULL. If that
+ * Opens the indexes of a table that have the wanted expression, and returns them by age. If that
  * expression is not known yet, chooses it among those of the table's indexes.
  */
-static Relation
-open_index(Relation table, Wanted *wanted)
+static List *
+open_indexes(Relation table, Wanted *wanted)
 {
 	List *choices = open_choices(table, wanted);
-	Relation chosen = NULL;
+	List *indexes = NIL;
 	ListCell *cell;
 
 	if (wanted->expression == NULL && choices != NIL)
@@ -219,12 +283,55 @@ open_index(Relation table, Wanted *wanted)
 	{
 		const Choice *choice = lfirst(cell);
 
-		if (chosen == NULL && equal(choice->expression, wanted->expression))
-			chosen = choice->index;
+		if (equal(choice->expression, wanted->expression))
+			indexes = lappend(indexes, choice->index);
 		else
 			index_close(choice->index, NoLock);
 	}
-	return chosen;
+	return indexes;
+}
+
+/* Closes all opened indexes of a list but `kept`, which may be NULL. */
+static void
+close_others(const List *indexes, Relation kept)
+{
+	ListCell *cell;
+
+	foreach (cell, indexes)
+		if (lfirst(cell) != kept)
+			index_close(lfirst(cell), NoLock);
+}
+
+/*
+ * Adds one of a table's opened indexes to a source, and closes the others. It prefers one whose
+ * keys the policies fix, and then the oldest. Sets source->lacks_index if none may be read.
+ */
+static void
+add_best_index(Bm25Source *source, Relation table, const List *indexes, const Wanted *wanted)
+{
+	Relation parent = table_open(wanted->table, NoLock);
+	List *policies = map_partition_varattnos(wanted->policies, 1, table, parent);
+	Bm25Index *best = palloc0(sizeof(Bm25Index));
+	TermAccess most = TERM_ACCESS_NONE;
+	ListCell *cell;
+
+	table_close(parent, NoLock);
+	foreach (cell, indexes)
+	{
+		Bm25Index each = {.index = lfirst(cell)};
+		TermAccess access = term_access_of(each.index, indexes, policies, &each.keys);
+
+		if (access > most && version_is_supported(each.index))
+		{
+			most = access;
+			*best = each;
+		}
+	}
+	close_others(indexes, best->index);
+	if (best->index != NULL)
+		source->indexes = lappend(source->indexes, best);
+	else
+		source->lacks_index = true;
 }
 
 pg_noreturn static void
@@ -246,57 +353,52 @@ raise_no_index(Oid table, const Wanted *wanted)
 				 "do not count.")));
 }
 
-/* Opens the index of a table and of each of its descendants, if they have rows of their own. */
-static List *
-open_all_indexes(Wanted *wanted)
+/* Adds the index of a table and of each of its descendants, if they have rows of their own. */
+static void
+add_all_indexes(Bm25Source *source, Wanted *wanted)
 {
-	List *indexes = NIL;
 	ListCell *cell;
 
+	source->has_children = true;
 	foreach (cell, has_subclass(wanted->table)
 					   ? find_all_inheritors(wanted->table, AccessShareLock, NULL)
 					   : list_make1_oid(wanted->table))
 	{
 		Relation table = open_table(lfirst_oid(cell));
 		bool has_rows = table->rd_rel->relkind != RELKIND_PARTITIONED_TABLE;
-		Relation index = NULL;
+		List *indexes = NIL;
 
 		CHECK_FOR_INTERRUPTS();
 		/* like queries, skip the temporary tables of other sessions */
 		if (RELATION_IS_OTHER_TEMP(table))
 			has_rows = false;
 		else
-			index = open_index(table, wanted);
-		if (has_rows && index == NULL)
+			indexes = open_indexes(table, wanted);
+		if (has_rows && indexes == NIL)
 			raise_no_index(lfirst_oid(cell), wanted);
 		if (has_rows)
-			indexes = lappend(indexes, index);
-		else if (index != NULL)
-			index_close(index, NoLock);
+			add_best_index(source, table, indexes, wanted);
+		else
+			close_others(indexes, NULL);
 		table_close(table, NoLock);
 	}
 	if (wanted->expression == NULL)
 		raise_no_index(wanted->table, wanted);
-	return indexes;
 }
 
-/*
- * Opens an index that the user has named. For a partitioned index, opens those of the partitions
- * instead.
- */
-static List *
-open_named_source(Oid source, Wanted *wanted)
+/* Adds an index that the user has named, or for a partitioned one those of the partitions. */
+static void
+add_named_index(Bm25Source *source, Oid named, Wanted *wanted)
 {
 	Relation table = open_table(wanted->table);
 	Relation index;
 
-	table_close(table, NoLock);
-	if (get_rel_relkind(source) == RELKIND_PARTITIONED_INDEX)
-		index = index_open(source, AccessShareLock);
+	if (get_rel_relkind(named) == RELKIND_PARTITIONED_INDEX)
+		index = index_open(named, AccessShareLock);
 	else
 	{
-		index = open_named_index(source, &table);
 		table_close(table, NoLock);
+		index = open_named_index(named, &table);
 	}
 	if (!is_bm25_index(index))
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
@@ -311,23 +413,45 @@ open_named_source(Oid source, Wanted *wanted)
 						get_attname(wanted->table, wanted->column, false)),
 				 errhint("Leave out the argument column_name.")));
 	if (index->rd_rel->relkind == RELKIND_INDEX)
-		return list_make1(index);
-	index_close(index, NoLock);
-	return open_all_indexes(wanted);
+	{
+		source->predicate = definition_predicate(named);
+		add_best_index(source, table, list_make1(index), wanted);
+	}
+	else
+	{
+		index_close(index, NoLock);
+		add_all_indexes(source, wanted);
+	}
+	table_close(table, NoLock);
 }
 
-List *
-inverted_bm25_open_indexes(Oid source, const char *column)
+Bm25Source
+inverted_bm25_open_source(const Bm25Arguments *arguments)
 {
-	Wanted wanted = {.table = table_of(source)};
+	const char *column = arguments->column;
+	Wanted wanted = {.table = table_of(arguments->source)};
+	Bm25Source source = {.table = wanted.table,
+						 .is_restricted = inverted_bm25_is_restricted(arguments->source)};
 
+	/* a user without any privilege must not get a lock, or learn which indexes exist */
+	if (source.is_restricted)
+		require_columns(wanted.table, NIL);
 	LockRelationOid(wanted.table, AccessShareLock);
-	/* it may have been dropped before it was locked */
-	(void) table_of(source);
+	/* it may have been dropped or changed before it was locked */
+	source.is_restricted = inverted_bm25_is_restricted(arguments->source);
 	if (column != NULL && (wanted.column = get_attnum(wanted.table, column)) == InvalidAttrNumber)
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_COLUMN),
 						errmsg("column \"%s\" of relation \"%s\" does not exist", column,
 							   get_rel_name(wanted.table)),
 						errhint("Pass the name of the indexed column as column_name.")));
-	return source == wanted.table ? open_all_indexes(&wanted) : open_named_source(source, &wanted);
+	if (source.is_restricted)
+		wanted.policies = inverted_bm25_policies(wanted.table);
+	if (arguments->source == wanted.table)
+		add_all_indexes(&source, &wanted);
+	else
+		add_named_index(&source, arguments->source, &wanted);
+	source.expression = wanted.expression;
+	if (source.is_restricted)
+		require_columns(wanted.table, list_make2(source.expression, source.predicate));
+	return source;
 }

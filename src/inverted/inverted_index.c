@@ -1,5 +1,5 @@
 /*
- * inverted_index.c: the parameters of an inverted index. It has neither options nor settings.
+ * inverted_index.c: the parameters of an inverted index. It has no settings.
  */
 #include "postgres.h"
 
@@ -7,19 +7,6 @@
 
 #include "inverted/inverted.h"
 #include "library.h"
-
-bytea *
-inverted_options(Datum reloptions, bool validate)
-{
-	List *options = validate ? untransformRelOptions(reloptions) : NIL;
-
-	if (options != NIL)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("unrecognized parameter \"%s\"", linitial_node(DefElem, options)->defname),
-				 errhint("An inverted index has no options.  Remove the WITH clause.")));
-	return NULL;
-}
 
 void
 inverted_choose_params(const IndexOptions *options, const ElementType *type, bool is_table_cheap,

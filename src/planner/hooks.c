@@ -27,6 +27,7 @@
 #include "planner/generic_plan.h"
 #include "planner/join/join.h"
 #include "planner/key_paths.h"
+#include "planner/match_paths.h"
 #include "planner/path.h"
 #include "planner/path_use.h"
 #include "planner/score/score_node.h"
@@ -37,6 +38,7 @@
 #include "query/running_plan.h"
 #include "planner/searches.h"
 #include "planner/shard/shard.h"
+#include "planner/term_access.h"
 #include "utils/guc.h"
 
 /*
@@ -185,6 +187,7 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		filtered_paths_add(root, rel);
 		paths_test_predicates_first(root, rel);
 		prefer_keys(root, rel);
+		match_paths_add(root, rel);
 	}
 	if (this_library->follows_pgvector && root->query_pathkeys != NIL && rte->tablesample == NULL &&
 		!IS_DUMMY_REL(rel))
@@ -260,6 +263,7 @@ describe_indexes(REL_INFO_PARAMETERS)
 {
 	ListCell *cell;
 
+	term_access_restrict(root, rel);
 	tenant_indexes_restrict(root, rel);
 	if (OidIsValid(only_index))
 		foreach (cell, rel->indexlist)
@@ -285,6 +289,8 @@ describe_indexes(REL_INFO_PARAMETERS)
 			continue;
 		}
 		key_index_describe(index);
+		/* only match_paths_add() knows which conditions a bitmap scan needs */
+		index->amhasgetbitmap = false;
 		if (this_library->follows_pgvector)
 			pgvector_hide_replaced(rel, index);
 	}

@@ -23,6 +23,7 @@
 #include "optimizer/optimizer.h"
 #include "planner/key_paths.h"
 #include "planner/standard_paths.h"
+#include "planner/term_access.h"
 #include "utils/selfuncs.h"
 
 void
@@ -153,5 +154,5 @@ key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 	}
 	for (int column = 0; column < vector; column++)
 		keys *= values[column];
-	return keys;
+	return keys > 0 && term_access_allows(root, index, clauses) ? keys : 0;
 }

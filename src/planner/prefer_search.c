@@ -23,6 +23,7 @@
 #include "planner/cost.h"
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
+#include "planner/match_paths.h"
 #include "planner/path.h"
 #include "planner/replan.h"
 #include "planner/searches.h"
@@ -170,7 +171,7 @@ can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 		(IsA(scan, IndexPath) && path_use_may_end_early((const IndexPath *) scan)) ||
 		!repeatable_filter(root, scan))
 		return false;
-	if (exact->pathtype == T_SeqScan)
+	if (exact->pathtype == T_SeqScan || match_is_path(exact))
 		return true;
 	if (IsA(exact, IndexPath) ? path_is_unique_lookup(exact) : !IsA(exact, BitmapHeapPath))
 		return false;

@@ -14,58 +14,15 @@
 
 #include "am/am.h"
 #include "index/column/catalog.h"
-#include "nodes/nodeFuncs.h"
-#include "optimizer/appendinfo.h"
-#include "optimizer/optimizer.h"
 #include "optimizer/paths.h"
 #include "planner/planner.h"
-#include "query/comparison.h"
-#include "query/expression.h"
+#include "planner/policies.h"
 #include "utils/lsyscache.h"
 
-/* A column of an index, counted from 0. */
-typedef struct IndexColumn
+static Node *
+column_expr(const IndexOptInfo *index, int column)
 {
-	IndexOptInfo *index;
-	int column;
-} IndexColumn;
-
-/* Returns the conditions of the policies for a table. A partition has those of its parents. */
-static List *
-policy_conditions(PlannerInfo *root, Index table)
-{
-	AppendRelInfo *link = root->append_rel_array != NULL ? root->append_rel_array[table] : NULL;
-	List *conditions = NIL;
-	ListCell *cell;
-
-	if (link != NULL)
-		conditions = (List *) adjust_appendrel_attrs(
-			root, (Node *) policy_conditions(root, link->parent_relid), 1, &link);
-	foreach (cell, root->simple_rte_array[table]->securityQuals)
-		conditions = list_concat(conditions, lfirst(cell));
-	return conditions;
-}
-
-static bool
-is_index_column(Node *expr, void *arg)
-{
-	const IndexColumn *key = arg;
-
-	return match_index_to_operand(expr, key->column, key->index);
-}
-
-/* Returns true if a condition is one by which a scan selects the values of a key column. */
-static bool
-fixes_key(Node *condition, IndexColumn key)
-{
-	Comparison found;
-
-	if (IsA(condition, NullTest))
-		return ((NullTest *) condition)->nulltesttype == IS_NULL &&
-			   is_index_column((Node *) ((NullTest *) condition)->arg, &key);
-	return comparison_find(condition, is_index_column, &key, &found) && !found.needs_all &&
-		   !contain_var_clause(found.value) && !contain_volatile_functions(found.value) &&
-		   op_in_opfamily(found.opno, key.index->opfamily[key.column]);
+	return (Node *) list_nth_node(TargetEntry, index->indextlist, column)->expr;
 }
 
 /* Returns true if an index has key columns, and `policies` fix all of them. */
@@ -77,20 +34,16 @@ is_isolating(IndexOptInfo *index, const List *policies)
 	for (int i = 0; i < nkeys; i++)
 	{
 		bool is_fixed = false;
+		Comparison found;
 		ListCell *cell;
 
 		foreach (cell, policies)
-			is_fixed = is_fixed || fixes_key(lfirst(cell), (IndexColumn){index, i});
+			is_fixed = is_fixed || policy_fixes_key(lfirst(cell), column_expr(index, i),
+													index->opfamily[i], &found);
 		if (!is_fixed)
 			return false;
 	}
 	return nkeys > 0;
-}
-
-static Node *
-column_expr(const IndexOptInfo *index, int column)
-{
-	return (Node *) list_nth_node(TargetEntry, index->indextlist, column)->expr;
 }
 
 /* Returns the column that an index can order by the distance of `keyed`, or -1 if there is none. */
@@ -128,9 +81,7 @@ lacks_keys(IndexOptInfo *index, const IndexOptInfo *keyed)
 void
 tenant_indexes_restrict(PlannerInfo *root, RelOptInfo *rel)
 {
-	List *policies = root->qual_security_level > 0 && list_length(rel->indexlist) > 1
-						 ? policy_conditions(root, rel->relid)
-						 : NIL;
+	List *policies = list_length(rel->indexlist) > 1 ? policies_of_table(root, rel->relid) : NIL;
 	List *forbidden = NIL;
 	ListCell *keyed;
 	ListCell *other;

@@ -347,6 +347,12 @@ running_init(void)
 	ExecutorFinish_hook = finish_query;
 }
 
+bool
+running_has_call(const FmgrInfo *call)
+{
+	return running.query != NULL && call->fn_mcxt == running.query->estate->es_query_cxt;
+}
+
 double
 running_count_rows(PlanState *plan, double most)
 {

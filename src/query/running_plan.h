@@ -71,6 +71,9 @@ extern EState *running_estate(void);
 /* Returns the number of rows that a cursor is fetching now; ALL_ROWS for other queries. */
 extern double running_fetched_rows(void);
 
+/* Returns true if a call of a function is part of the innermost running query's plan. */
+extern bool running_has_call(const FmgrInfo *call);
+
 /* Returns the number of rows of a subquery's plan, but stops after more than `most`. Rewinds it. */
 extern double running_count_rows(PlanState *plan, double most);
 

@@ -125,20 +125,28 @@ typedef struct RowScore
 	uint16 length; /* of the row. It is 0, and `factors` is not set, before the first match */
 	Bm25Factors factors;
 	double sum;
+	double *nmatches; /* if not NULL, the matches are counted here instead */
 } RowScore;
 
-/* Adds the score of a lexeme, and advances row->next to the first greater entry. */
+/* Adds the score of lexeme i of the query, and advances row->next to the first greater entry. */
 static void
-add_lexeme(RowScore *row, Bm25Lexeme lexeme)
+add_lexeme(RowScore *row, int i)
 {
 	const TSVectorData *words = row->words;
+	Bm25Lexeme lexeme = bm25_weights_lexeme(row->query, i);
+	int first = seek_in_row(words, row->next, lexeme);
 	uint64 frequency = 0;
 
-	for (row->next = seek_in_row(words, row->next, lexeme);
-		 row->next < words->size && compare_entry(words, row->next, lexeme) == 0; row->next++)
+	for (row->next = first; row->next < words->size && compare_entry(words, row->next, lexeme) == 0;
+		 row->next++)
 		frequency += bm25_lexeme_size(words, &words->entries[row->next]).length;
 	if (frequency == 0)
 		return;
+	if (row->nmatches != NULL)
+	{
+		row->nmatches[i] += lexeme.is_prefix ? row->next - first : 1;
+		return;
+	}
 	if (row->length == 0)
 	{
 		uint32 length = bm25_row_size(words).length;
@@ -151,25 +159,46 @@ add_lexeme(RowScore *row, Bm25Lexeme lexeme)
 		(TermWeight){.frequency = Min(frequency, PG_UINT16_MAX), .length = row->length});
 }
 
-double
-bm25_distance(const struct varlena *words, const struct varlena *value)
+static void
+add_all_lexemes(RowScore *row)
 {
-	const Bm25Weights *query = bm25_weights_open(value);
-	RowScore row = {.words = (const TSVectorData *) words, .query = query};
+	const Bm25Weights *query = row->query;
 	int nwords = query->n - (query->n > 0 && (query->ends[query->n - 1] & BM25_PREFIX));
 
-	require_entries(row.words);
-	for (int i = 0; i < nwords; i = seek_in_query(query, i + 1, nwords, row.words, row.next))
+	require_entries(row->words);
+	for (int i = 0; i < nwords; i = seek_in_query(query, i + 1, nwords, row->words, row->next))
 	{
-		add_lexeme(&row, bm25_weights_lexeme(query, i));
-		if (row.next == row.words->size)
+		add_lexeme(row, i);
+		if (row->next == row->words->size)
 			break;
 	}
-	row.next = 0;
+	row->next = 0;
 	if (nwords < query->n)
-		add_lexeme(&row, bm25_weights_lexeme(query, nwords));
+		add_lexeme(row, nwords);
+}
+
+void
+bm25_count_matches(const TSVectorData *words, const Bm25Weights *query, double *nmatches)
+{
+	add_all_lexemes(&(RowScore){.words = words, .query = query, .nmatches = nmatches});
+}
+
+double
+bm25_distance(const struct varlena *words, const struct varlena *query)
+{
+	RowScore row = {.words = (const TSVectorData *) words, .query = bm25_weights_open(query)};
+
+	add_all_lexemes(&row);
 	/* -sum would be printed as -0 for a row without any of the words */
 	return 0 - row.sum;
+}
+
+static double
+distance_of_operands(FunctionCallInfo fcinfo)
+{
+	/* a value with a one-byte header is not aligned, and has to be copied */
+	return bm25_distance(pg_detoast_datum((struct varlena *) operand(fcinfo, 0)),
+						 pg_detoast_datum((struct varlena *) operand(fcinfo, 1)));
 }
 
 /* The operator tsvector <#> bm25_weights. */
@@ -177,7 +206,13 @@ PG_FUNCTION_INFO_V1(tsvector_negative_bm25);
 Datum
 tsvector_negative_bm25(PG_FUNCTION_ARGS)
 {
-	/* a value with a one-byte header is not aligned, and has to be copied */
-	PG_RETURN_FLOAT8(bm25_distance(pg_detoast_datum((struct varlena *) operand(fcinfo, 0)),
-								   pg_detoast_datum((struct varlena *) operand(fcinfo, 1))));
+	PG_RETURN_FLOAT8(distance_of_operands(fcinfo));
+}
+
+/* The operator tsvector ?| bm25_weights, by which a bitmap scan rechecks rows. */
+PG_FUNCTION_INFO_V1(tsvector_matches_bm25);
+Datum
+tsvector_matches_bm25(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_BOOL(distance_of_operands(fcinfo) < 0);
 }

@@ -126,6 +126,12 @@ extern TextSize bm25_row_size(const TSVectorData *words);
 /* Returns the size of one entry. Without positions, it counts as one with the label D. */
 extern TextSize bm25_lexeme_size(const TSVectorData *words, const WordEntry *entry);
 /*
+ * Adds 1 to nmatches[i] if a detoasted tsvector has lexeme i of a result of bm25_weights_open().
+ * For a prefix, adds the number of the row's lexemes that begin with it.
+ */
+extern void bm25_count_matches(const TSVectorData *words, const Bm25Weights *query,
+							   double *nmatches);
+/*
  * Returns the result of the operator <#> for a tsvector and a bm25_weights, both detoasted. The
  * score is the sum of bm25_term_score() in the order of the query's lexemes.
  */

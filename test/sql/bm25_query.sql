@@ -1,5 +1,5 @@
--- bm25_query() checks its arguments, finds the right indexes, and serves only users who may see all
--- rows. Values of bm25_weights survive their text form.
+-- bm25_query() checks its arguments, finds the right indexes, and checks privileges. bm25_access
+-- tests its policies. Values of bm25_weights survive their text form.
 SET client_min_messages = warning;
 CREATE SCHEMA bm25_query;
 SET search_path = bm25_query, public;
@@ -110,19 +110,27 @@ CREATE ROLE regress_bm25_owner;
 CREATE ROLE regress_bm25_reader IN ROLE pg_monitor;
 GRANT ALL ON SCHEMA bm25_query TO PUBLIC;
 ALTER TABLE items OWNER TO regress_bm25_owner;
-GRANT SELECT (id, words) ON items TO regress_bm25_reader;
 GRANT SELECT ON parts TO regress_bm25_reader;
 SET ROLE regress_bm25_reader;
 SELECT bm25_query('items', 'english', 'flood');
 \set VERBOSITY terse
+SET ROLE regress_bm25_owner;
+GRANT SELECT (title) ON items TO regress_bm25_reader;
+SET ROLE regress_bm25_reader;
 SELECT bm25_query('items_new', 'english', 'flood');
+-- The indexed column is enough, but a partial index also reveals the columns of its predicate.
+SET ROLE regress_bm25_owner;
+GRANT SELECT (words) ON items TO regress_bm25_reader;
+SET ROLE regress_bm25_reader;
+SELECT bm25_query('items', 'english', 'flood'), bm25_query('items_new', 'english', 'flood');
+SELECT bm25_query('items_partial', 'english', 'flood');
 SELECT bm25_query('parts', 'english', 'flood'), bm25_query('part_2', 'english', 'flood',
 	column_name => 'body');
 SET ROLE regress_bm25_owner;
 GRANT SELECT ON items TO regress_bm25_reader;
 SET ROLE regress_bm25_reader;
 SELECT bm25_query('items', 'english', 'flood');
--- With row-level security, only the owner gets the statistics, and these count all rows.
+-- With row-level security, only the owner's statistics count all rows.
 SET ROLE regress_bm25_owner;
 ALTER TABLE items ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 CREATE POLICY visible ON items USING (id = 2);
@@ -191,6 +199,33 @@ SELECT $$k1=1 b=1 mean_length=1 mean_weight=1 a:1$$::bm25_weights;
 SELECT $$k1=1 b=1 mean_length=1 mean_weight=1 'a':0$$::bm25_weights;
 SELECT $$k1=1 b=1 mean_length=1 mean_weight=1 'a':NaN$$::bm25_weights;
 SELECT $$k1=1 b=1 mean_length=1 mean_weight=1 'a':3e38 'a':3e38$$::bm25_weights;
+
+-- The cast to tsquery matches the same rows, also with lexemes that no tsvector can have.
+SELECT weights::tsquery, bool_and((words @@ weights::tsquery) = (words <#> weights < 0)) AS is_same,
+	count(*) FILTER (WHERE words <#> weights < 0) AS matches
+FROM unnest(ARRAY['', $$'':1$$, $$'it''s \ a:b&!':1 'z':1$$, $$'a':1 'b':1 'zo'*:1$$,
+		format('%L:1 %L:1', repeat('x', 3000), 'a')]) lexemes,
+	CAST('k1=1 b=1 mean_length=1 mean_weight=1 ' || lexemes AS bm25_weights) weights,
+	unnest(ARRAY[array_to_tsvector(ARRAY[$$it's \ a:b&!$$]), 'a', 'ab', 'z', 'zoo', '']) words
+GROUP BY lexemes, 1 ORDER BY lexemes COLLATE "C";
+SELECT ts_headline('english', 'The flood plains flooded', query::tsquery)
+	FROM bm25_prefix_query('items', 'english', 'floods pla') query;
+SELECT 'w77777'::tsvector @@ bm25_query('items', 'simple', string_agg('w' || i, ' '))::tsquery
+	AS has_one_of_many FROM generate_series(1, 100000) i;
+SELECT 'a'::tsvector @@ bm25_query('items', 'english', 'a');
+
+-- The last word is a prefix, unless the text ends with something else.
+SELECT quote_nullable(query) AS text, bm25_prefix_query('items', 'english', query)::tsquery
+	FROM unnest(ARRAY['music Theory', 'running', 'runni', 'music the', 'music theory ', E'theory\n',
+		'theory?', 'flood floods', 'well-kno', 'INV-704', ' ', '', NULL]) query;
+SELECT bm25_prefix_query('items', 'english', 'rain ' || repeat('x', 3000))::tsquery;
+SELECT bm25_prefix_query('items', 'english', 'flood floods'),
+	bm25_query('items', 'english', 'flood floods');
+-- the stem may differ from the word before its end
+CREATE TEXT SEARCH DICTIONARY synonyms (TEMPLATE = synonym, SYNONYMS = synonym_sample);
+CREATE TEXT SEARCH CONFIGURATION with_synonyms (COPY = simple);
+ALTER TEXT SEARCH CONFIGURATION with_synonyms ALTER MAPPING FOR asciiword WITH synonyms, simple;
+SELECT bm25_prefix_query('items', 'with_synonyms', 'indices')::tsquery;
 
 -- Only an inverted index can have the operator class.
 CREATE OPERATOR CLASS graph_bm25_ops FOR TYPE tsvector USING hnsw AS

@@ -26,11 +26,18 @@ CREATE INDEX ON t (g);
 CREATE INDEX t_plain ON t USING inverted (plain);
 CREATE INDEX t_labeled ON t USING inverted (labeled tsvector_bm25_ops);
 CREATE INDEX t_stripped ON t USING inverted (strip(to_tsvector('simple', title)));
-CREATE VIEW indexes (index, expression) AS VALUES ('t_plain'::regclass, 'plain'),
-	('t_labeled', 'labeled'), ('t_stripped', $$strip(to_tsvector('simple', title))$$);
+CREATE INDEX t_keyed ON t USING inverted ((id % 4), labeled);
+CREATE VIEW indexes (index, expression, keys) AS VALUES ('t_plain'::regclass, 'plain', 'true'),
+	('t_labeled', 'labeled', 'true'),
+	('t_stripped', $$strip(to_tsvector('simple', title))$$, 'true'),
+	('t_keyed', 'labeled', 'id % 4 IN (1, 3)');
+-- A last word with an asterisk is a prefix.
+CREATE FUNCTION weigh(index regclass, query text, k1 float8, b float8) RETURNS bm25_weights STABLE
+RETURN bm25_prefix_query(index, 'simple', replace(query || ' ', '* ', ''), k1, b);
 CREATE VIEW queries (query, k1, b) AS VALUES ('w0', 1.2::float8, 0.75::float8),
 	('w1 w7 w1 w1', 1.2, 0.75), ('w3 w50 w299 unknown', 0.4, 1), ('w2 w9', 0, 0.5),
-	(some_words(-1, 60), 3, 0), ('unknown', 1.2, 0.75);
+	(some_words(-1, 60), 3, 0), ('unknown', 1.2, 0.75), ('w*', 1.2, 0.75),
+	('w25 w3 w25*', 1.2, 0.75), ('w0 w1*', 2, 1), ('w7 x*', 1.2, 0.75);
 
 -- The formula, computed from the rows. Returns the greatest relative error of the operator.
 CREATE FUNCTION score_error(index regclass, expression text, query text, k1 float8, b float8)
@@ -46,15 +53,20 @@ BEGIN
 			FROM docs, unnest(words), unnest(coalesce(weights, '{D}')) label GROUP BY 1, 2),
 		totals AS (SELECT (SELECT count(*) FROM docs)::float8 AS nrows, sum(f)::float8 AS length,
 			sum(f)::float8 / sum(npositions) AS mean_weight FROM lexemes),
+		terms AS (
+			SELECT id, term, place, sum(f) AS f, count(*) AS nwords
+			FROM unnest(string_to_array($2, ' ')) WITH ORDINALITY q (term, place)
+				JOIN lexemes ON lexeme LIKE replace(term, '*', '%%') GROUP BY 1, 2, 3),
 		matches AS (
-			SELECT *, count(*) OVER (PARTITION BY lexeme)::float8 AS n,
-				sum(f) OVER (PARTITION BY id)::float8 AS own_length FROM lexemes),
+			SELECT id, f, least(sum(nwords) OVER (PARTITION BY place), nrows)::float8 AS n,
+				own_length
+			FROM terms JOIN (SELECT id, sum(f)::float8 AS own_length FROM lexemes GROUP BY id) l
+				USING (id), totals),
 		scores AS (
 			SELECT id, sum(ln(1 + (nrows - n + 0.5) / (n + 0.5)) * f / mean_weight * ($3 + 1) /
 				(f / mean_weight + $3 * (1 - $4 + $4 * own_length * nrows / length))) AS score
-			FROM matches JOIN unnest(string_to_array($2, ' ')) lexeme USING (lexeme), totals
-			GROUP BY id)
-		SELECT max(abs((words <#> bm25_query($1, 'simple', $2, $3, $4)) + coalesce(score, 0))
+			FROM matches, totals GROUP BY id)
+		SELECT max(abs((words <#> (SELECT weigh($1, $2, $3, $4))) + coalesce(score, 0))
 			/ coalesce(score, 1e-30))
 		FROM docs LEFT JOIN scores USING (id)$sql$, expression)
 	INTO result USING index, query, k1, b;
@@ -65,10 +77,11 @@ CREATE VIEW scores_are_right AS SELECT index, max(error) < 1e-6 AS is_right
 
 -- With LIMIT 900, a scan reaches the rows that have no word of the query.
 CREATE VIEW all_exact AS SELECT result, count(*) FROM indexes, queries,
-	format('%s <#> bm25_query(%L, ''simple'', %L, %s, %s)', expression, index, query, k1, b) score,
+	format('%s <#> weigh(%L, %L, %s, %s)', expression, index, query, k1, b) score,
 	LATERAL (VALUES ('true', 10), ('body IS NOT NULL', 900), ('g = 7', 5), (score || ' < 0', 900))
 		forms (filter, k),
-	test_exact(format('SELECT %s FROM t WHERE %s ORDER BY 1 LIMIT %s', score, filter, k)) result
+	test_exact(format('SELECT %s FROM t WHERE %s AND %s ORDER BY 1 LIMIT %s', score, keys, filter,
+		k)) result
 	GROUP BY 1;
 CREATE VIEW state AS SELECT index, c.index_rows, s.details -> 'segments' AS segments,
 		(s.details -> 'pending')::int > 0 AS has_pending
@@ -100,6 +113,12 @@ REINDEX TABLE t;
 TABLE scores_are_right;
 TABLE all_exact;
 SELECT index, index_rows FROM state;
+-- Under a policy, the formula and the index both count only the rows with its keys.
+ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+CREATE POLICY odd ON t USING (id % 4 IN (1, 3));
+SET ROLE pg_read_all_data;
+TABLE scores_are_right;
+RESET ROLE;
 
 -- A scan with "< 0" ends after the last match, although the query is called twice.
 SET enable_seqscan = off;
@@ -136,8 +155,7 @@ SELECT bm25_query('bold', 'simple', :'one' || ' ' || :'other')::text
 		= to_tsvector('simple', :'one' || ' ' || :'one') <#> query AS in_row
 	FROM bm25_query('bold', 'simple', :'other') query;
 
--- The limits. Of 200,000 lexemes, a row keeps the 16,000 most frequent ones. Lengths above 65,535
--- count as that number.
+-- The limits. All 200,000 lexemes of a row match. Lengths above 65,535 count as that number.
 CREATE TABLE lexemes AS SELECT a || b || c AS lexeme
 	FROM (SELECT chr(generate_series(62, 91)) UNION ALL SELECT chr(generate_series(93, 122))) x (a),
 		LATERAL (SELECT chr(generate_series(62, 91)) UNION ALL SELECT chr(generate_series(93, 122)))
@@ -154,7 +172,7 @@ INSERT INTO long VALUES (1, array_to_tsvector(ARRAY(TABLE lexemes)) || 'frequent
 	(3, 'frequent w1'), (4, '');
 SELECT id, length(words) FROM long;
 SELECT bm25_query('long', 'simple', 'frequent w1');
--- With k1 = 0, each matching word adds its weight. Ten pairs of the lexemes have equal hashes.
+-- With k1 = 0, each matching word adds its weight.
 CREATE TABLE long_queries AS SELECT 1 AS id, format('k1=0 b=0 mean_length=1 mean_weight=1 %s',
 		string_agg(format('%L:1', lexeme), ' '))::bm25_weights AS query FROM lexemes
 	UNION ALL SELECT 2, $$k1=0 b=0 mean_length=1 mean_weight=1 'frequent':1$$

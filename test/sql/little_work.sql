@@ -11,7 +11,7 @@ CREATE TABLE docs AS SELECT i AS id, i % 2 AS tenant, false AS flagged,
 	('order n' || i % 2000)::tsvector AS words, ARRAY[i % 101, i % 103]::vector(2) AS v
 	FROM generate_series(1, 20000) i;
 ALTER TABLE docs ADD PRIMARY KEY (id);
-CREATE INDEX ON docs USING inverted (words);
+CREATE INDEX ON docs USING inverted (words) WITH (reveal_counts);
 CREATE INDEX ON docs USING hnsw (v vector_l2_ops) WITH (m = 8, ef_construction = 16);
 CREATE TABLE settings AS SELECT 1 AS id, 3::float8 AS most;
 VACUUM ANALYZE docs, settings;

@@ -21,13 +21,13 @@ CREATE TABLE kinds (method text, type text, operator text, class text, options t
 INSERT INTO kinds VALUES
 	('hnsw', 'vector', '<=>', 'vector_cosine_ops', 'WITH (ef_construction = 32)', 'INCLUDE|tokens'),
 	('ivfflat', 'vector', '<=>', 'vector_cosine_ops', '', '\(tenant, v|l1_ops|jaccard|\mrank <='),
-	('inverted', 'sparsevec', '<=>', 'sparsevec_cosine_ops', '',
-		'\(tenant, v|INCLUDE|tokens|(vector|bit|halfvec)_\w+_ops|avg\(|embed\(');
+	('inverted', 'sparsevec', '<=>', 'sparsevec_cosine_ops', 'WITH (reveal_counts)',
+		'INCLUDE|tokens|(vector|bit|halfvec)_\w+_ops|avg\(|embed\(');
 UPDATE kinds SET name = method, query_type = type, type = type || '(8)', lacks = lacks || '|bm25';
 -- With BM25, a row of items is not a query, and distances are negative.
 INSERT INTO kinds VALUES
-	('inverted', 'tsvector', '<#>', 'tsvector_bm25_ops', '',
-		'\(tenant, v|INCLUDE|tokens|(vector|bit|halfvec)_\w+_ops|avg\(|embed\(|mmr_rank'
+	('inverted', 'tsvector', '<#>', 'tsvector_bm25_ops', 'WITH (reveal_counts)',
+		'INCLUDE|tokens|(vector|bit|halfvec)_\w+_ops|avg\(|embed\(|mmr_rank'
 			'|cosine_distance|SELECT v FROM items|items q|sqrt|ln\(|l2_normalize',
 		'bm25_weights', $$to_tsvector('simple', text_of(id))$$,
 		$$bm25_query('sample', 'simple', text_of(id))$$, 'bm25');

@@ -5,6 +5,7 @@ use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
 use HnswTest;
+use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -55,6 +56,16 @@ $session->query_safe("SELECT $weights");
 $writer->query_safe(q{INSERT INTO items VALUES (0, 'w1'); COMMIT});
 is($session->query_safe("SELECT $weights"), sql("SELECT $weights"), 'also those of an older one');
 $session->query_safe('COMMIT; RESET work_mem');
+
+# The commit gives the statements before and after the rollback the same snapshot.
+my $restored = sql("SELECT $weights");
+$session->query_safe("BEGIN; DECLARE c CURSOR FOR SELECT $weights FROM generate_series(1, 2);
+	SAVEPOINT s; FETCH c; TRUNCATE items");
+sql('SELECT pg_current_xact_id()');
+isnt($session->query_safe("SELECT $weights"), $restored, 'TRUNCATE changes the weights');
+is($session->query_safe("ROLLBACK TO s; SELECT $weights"), $restored, 'its rollback restores them');
+is($session->query_safe("INSERT INTO items VALUES (0, 'w1'); FETCH c; ROLLBACK"),
+	$restored, 'and does not affect an earlier cursor');
 
 # A call for each row reads the index only once.
 my @buffers = map {
@@ -113,16 +124,33 @@ $node->pgbench(
 is(sql(q{SELECT index_rows = heap_rows FROM hnswc_check('items_words', true)}),
 	't', 'the index is intact');
 
+# On a standby, the rebuild does not wait for a session that has locked the table, and whose caches
+# still have the old index.
+$node->backup('backup');
+my $standby = PostgreSQL::Test::Cluster->new('standby');
+$standby->init_from_backup($node, 'backup', has_streaming => 1);
+$standby->start;
+my $reader = $standby->background_psql('postgres', on_error_stop => 0);
+my $match = q{SELECT 'w7' <#> bm25_query('items', 'simple', 'w7') < 0};
+$reader->query_safe("PREPARE match AS $match; EXECUTE match; EXECUTE match");
+$reader->query_safe('BEGIN; LOCK items IN ACCESS SHARE MODE');
+sql('REINDEX INDEX CONCURRENTLY items_words');
+$node->wait_for_catchup($standby);
+is($reader->query('EXECUTE match'), 't', 'a standby finds the rebuilt index');
+$reader->quit;
+$standby->stop;
+
 # The binary form, by COPY.
 my $file = $node->basedir . '/weights';
 is( sql("CREATE TABLE sent AS SELECT bm25_query('items', 'simple', query, 1 / 3::float8, 0.1)
-			FROM unnest(ARRAY['w1 w2 w2 unknown', '']) query;
+			FROM unnest(ARRAY['w1 w2 w2 unknown', '']) query
+			UNION ALL SELECT bm25_prefix_query('items', 'simple', 'w2 w1');
 		CREATE TABLE received (LIKE sent);
 		COPY sent TO '$file' (FORMAT binary);
 		COPY received FROM '$file' (FORMAT binary);
 		SELECT count(*) FROM sent JOIN received ON sent *= received
 		WHERE sent *= ROW(sent.bm25_query::text::bm25_weights)::sent"),
-	2,
+	3,
 	'the binary form and the text form restore each bit');
 
 done_testing();

@@ -1,0 +1,151 @@
+/*
+ * inverted_bm25_text.c: turns a search text into lexemes, and its last word into a prefix.
+ *
+ * The rows have stems, but the user types a word. The prefix is what both begin with: "theory" has
+ * the stem "theori", and gives "theor". A stop word has no stem, and is its own prefix.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_collation.h"
+#include "inverted/inverted_bm25.h"
+#include "mb/pg_wchar.h"
+#include "miscadmin.h"
+#include "parser/scansup.h"
+#include "tsearch/ts_cache.h"
+#include "utils/builtins.h"
+#include "utils/formatting.h"
+#include "utils/syscache.h"
+
+typedef struct Lexemes
+{
+	Bm25Lexeme *all; /* with room for one more */
+	int n;
+} Lexemes;
+
+/* Returns the lexemes of a text in their order, with the numbers of their positions as weights. */
+static Lexemes
+parse_text(Oid config, const text *string)
+{
+	TSVector words = DatumGetTSVector(
+		DirectFunctionCall2(to_tsvector_byid, ObjectIdGetDatum(config), PointerGetDatum(string)));
+	Lexemes lexemes = {palloc((words->size + 1) * sizeof(Bm25Lexeme)), words->size};
+
+	for (int i = 0; i < words->size; i++)
+	{
+		const WordEntry *entry = &words->entries[i];
+
+		lexemes.all[i] = (Bm25Lexeme){.text = STRPTR(words) + entry->pos,
+									  .length = entry->len,
+									  .weight = (float) POSDATALEN(words, entry)};
+	}
+	return lexemes;
+}
+
+/*
+ * Returns the last token of a text. Returns NULL unless the text ends with it, and the
+ * configuration indexes tokens of its type and length.
+ */
+static text *
+unfinished_word(Oid config, const text *string)
+{
+	const TSConfigCacheEntry *types = lookup_ts_config_cache(config);
+	TSParserCacheEntry *parser = lookup_ts_parser_cache(types->prsId);
+	const char *start = VARDATA_ANY(string);
+	int size = VARSIZE_ANY_EXHDR(string);
+	Datum state = FunctionCall2(&parser->prsstart, PointerGetDatum(start), Int32GetDatum(size));
+	int word_length = 0;
+	char *token;
+	int length;
+	int type;
+
+	while ((type = DatumGetInt32(FunctionCall3(&parser->prstoken, state, PointerGetDatum(&token),
+											   PointerGetDatum(&length)))) > 0)
+	{
+		bool is_word = type < types->lenmap && types->map[type].len > 0 && length < MAXSTRLEN;
+
+		CHECK_FOR_INTERRUPTS();
+		word_length = is_word && length <= size && memcmp(start + size - length, token, length) == 0
+						  ? length
+						  : 0;
+	}
+	FunctionCall1(&parser->prsend, state);
+	if (word_length == 0 || scanner_isspace(start[size - 1]))
+		return NULL;
+	return cstring_to_text_with_len(start + size - word_length, word_length);
+}
+
+/* Returns the number of bytes with which two lexemes begin alike, in whole characters. */
+static int
+common_length(Bm25Lexeme a, Bm25Lexeme b)
+{
+	int length = 0;
+
+	while (length < Min(a.length, b.length) && a.text[length] == b.text[length])
+		length++;
+	return pg_mbcliplen(a.text, a.length, length);
+}
+
+/*
+ * Returns the prefix for a word with these stems. A dictionary may give several, and the nearest
+ * one counts. If none begins like the word, as after unaccent, the first one is the prefix.
+ */
+static Bm25Lexeme
+choose_prefix(const text *word, Lexemes stems)
+{
+	const char *lower = str_tolower(VARDATA(word), VARSIZE(word) - VARHDRSZ, DEFAULT_COLLATION_OID);
+	Bm25Lexeme prefix = {.text = lower, .length = (int) strlen(lower)};
+	int longest = 0;
+
+	for (int i = 0; i < stems.n; i++)
+		longest = Max(longest, common_length(prefix, stems.all[i]));
+	if (longest > 0)
+		prefix.length = longest;
+	else if (stems.n > 0)
+		prefix = stems.all[0];
+	prefix.weight = 1;
+	prefix.is_prefix = true;
+	return prefix;
+}
+
+/* Adds the prefix for the last word of a text, and takes the stems that it covers from `words`. */
+static void
+add_prefix(Lexemes *words, Oid config, const text *word)
+{
+	Lexemes stems = parse_text(config, word);
+	Bm25Lexeme prefix = choose_prefix(word, stems);
+	int n = 0;
+
+	for (int i = 0; i < words->n; i++)
+	{
+		Bm25Lexeme lexeme = words->all[i];
+
+		for (int k = 0; k < stems.n; k++)
+			if (stems.all[k].length == lexeme.length &&
+				memcmp(stems.all[k].text, lexeme.text, lexeme.length) == 0 &&
+				common_length(prefix, lexeme) == prefix.length)
+				lexeme.weight -= stems.all[k].weight;
+		if (lexeme.weight > 0)
+			words->all[n++] = lexeme;
+	}
+	words->all[n] = prefix;
+	words->n = n + 1;
+}
+
+Bm25Weights *
+inverted_bm25_parse(const Bm25Arguments *arguments)
+{
+	Bm25Constants constants = {
+		.k1 = arguments->k1, .b = arguments->b, .mean_length = 1, .mean_weight = 1};
+	Lexemes words;
+	const text *last;
+
+	if (!SearchSysCacheExists1(TSCONFIGOID, ObjectIdGetDatum(arguments->config)))
+		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
+						errmsg("text search configuration with OID %u does not exist",
+							   arguments->config)));
+	words = parse_text(arguments->config, arguments->query);
+	last = arguments->has_prefix ? unfinished_word(arguments->config, arguments->query) : NULL;
+	if (last != NULL)
+		add_prefix(&words, arguments->config, last);
+	return bm25_weights_make(&constants, words.all, words.n);
+}
