@@ -139,7 +139,7 @@ uninstall-vector:
 BESIDE_OBJS = $(OBJS:src/library_hnswc.o=src/library_pgvector.o)
 BESIDE_LIBRARY = hnswc_pgvector$(DLSUFFIX)
 BESIDE_PARTS = $(patsubst %,sql/%.sql,hnsw key_columns ivfflat ivfflat_keys \
-	max_sim mmr index_functions)
+	inverted inverted_keys bm25 max_sim mmr index_functions)
 BESIDE_UPDATES = $(DATA:sql/hnswc--%=sql/built/hnswc_pgvector--%)
 BESIDE_FILES = sql/built/hnswc_pgvector.control sql/built/hnswc_pgvector--$(EXTVERSION).sql \
 	$(BESIDE_UPDATES)
@@ -154,11 +154,15 @@ $(shlib): src/library_hnswc.map
 $(BESIDE_LIBRARY): $(BESIDE_OBJS) src/library_pgvector.map
 	$(LINK.shared) -o $@ $(BESIDE_OBJS) $(LDFLAGS) $(LDFLAGS_SL) $(SHLIB_LINK)
 sql/built/hnswc_pgvector--$(EXTVERSION).sql: $(BESIDE_PARTS)
-$(BESIDE_UPDATES): sql/built/hnswc_pgvector--%: sql/hnswc--%
+# It has got the objects of 1.1.0 and 1.2.0 only with 1.3.0.
+BESIDE_LATE = 1.0.0--1.1.0.sql 1.1.0--1.2.0.sql
+sql/built/hnswc_pgvector--1.2.0--1.3.0.sql: $(addprefix sql/hnswc--,$(BESIDE_LATE) 1.2.0--1.3.0.sql)
+$(filter-out $(addprefix %,$(BESIDE_LATE) 1.2.0--1.3.0.sql),$(BESIDE_UPDATES)): \
+	sql/built/hnswc_pgvector--%: sql/hnswc--%
 $(filter %.sql,$(BESIDE_FILES)): sql/pgvector.sql sql/pgvector.sed
 	@mkdir -p sql/built
-	{ cat $<; grep -hv '^[-\]' $(filter-out sql/pgvector.%,$^) | sed -E -f sql/pgvector.sed; } \
-		>$@.tmp && mv $@.tmp $@
+	{ cat $<; grep -hv '^[-\]' $(filter-out sql/pgvector.%,$^) /dev/null | \
+		sed -E -f sql/pgvector.sed; } >$@.tmp && mv $@.tmp $@
 sql/built/hnswc_pgvector.control: hnswc.control
 	@mkdir -p sql/built
 	sed "s|/hnswc|&_pgvector|; s/^relocatable = .*/requires = 'vector'/; \

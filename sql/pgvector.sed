@@ -13,8 +13,7 @@ s/,int8vec[}]/}/
 /int8vec/d
 
 # An inverted index has the distances of our operators, but pgvector's round differently.
-/inverted/d
-/bm25/d
+/sparsevec.*USING inverted/d
 
 # The names hnsw and ivfflat belong to pgvector's access methods.
 s/(USING |METHOD |DEFAULT ')hnsw/\1hnswc/g
@@ -26,3 +25,5 @@ s/ivfflathandler/hnswc_ivf_handler/g
 # search_path has only pgvector's schema (see pgvector.sql), so our objects need qualified names.
 s/((CREATE|DROP|ON) (FUNCTION|VIEW( IF EXISTS)?|TABLE)|LATERAL|FUNCTION [1=]|HANDLER|CLASS|FAMILY) /&@extschema@./g
 s/<#> [(](LEFTARG = )?[{][$]type[}]/@extschema@.&/g
+s/(<#>|[?][|]) [(](LEFTARG = )?tsvector/@extschema@.&/g
+s/([(]|, |= |RETURNS |TYPE |WITH FUNCTION )(bm25_weights)/\1@extschema@.\2/g

@@ -27,7 +27,7 @@ typedef enum KindId
 typedef struct Library
 {
 	const char *name;           /* of the file, and of the extension */
-	const char *methods[KINDS]; /* names of the access methods; NULL for those that it lacks */
+	const char *methods[KINDS]; /* names of the access methods */
 	bool plans_foreign_tables;  /* searches of foreign tables get our plans */
 	/* pgvector has defined hnsw.* and ivfflat.*, and those that are set apply to our indexes. */
 	bool follows_pgvector;

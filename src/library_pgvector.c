@@ -137,7 +137,7 @@ load_pgvector(void)
 
 static const Library library = {
 	.name = "hnswc_pgvector",
-	.methods = {[KIND_GRAPH] = "hnswc", [KIND_LISTS] = "hnswc_ivf"},
+	.methods = {[KIND_GRAPH] = "hnswc", [KIND_LISTS] = "hnswc_ivf", [KIND_INVERTED] = "inverted"},
 	.follows_pgvector = true,
 	.pgvector_methods = {[KIND_GRAPH] = "hnsw", [KIND_LISTS] = "ivfflat"},
 	.sql_function = pgvector_function,

@@ -363,8 +363,8 @@ advise(IndexStats *result, const Stats *stats)
 									 "so the quantized vectors are imprecise.");
 	if (stats->counts.free > REINDEX_FREE * slots_used(&stats->counts))
 		stats_advise_reindex(result, REINDEX_FREE_REASON);
-	/* a graph for each key keeps the rows of tenants apart, which an inverted index would not */
-	if (spec->type == ELEMENT_SPARSEVEC && this_library->methods[KIND_INVERTED] != NULL &&
+	/* beside pgvector, an inverted index does not support sparsevec */
+	if (spec->type == ELEMENT_SPARSEVEC && !this_library->follows_pgvector &&
 		stats->state->params.nkeys == 0 &&
 		(spec->metric == METRIC_IP || spec->metric == METRIC_COSINE))
 		result->advice =

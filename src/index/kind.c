@@ -30,7 +30,7 @@ const IndexKind *
 kind_by_name(const char *name)
 {
 	for (int id = 0; id < KINDS; id++)
-		if (this_library->methods[id] != NULL && strcmp(this_library->methods[id], name) == 0)
+		if (strcmp(this_library->methods[id], name) == 0)
 			return kinds[id];
 	return NULL;
 }

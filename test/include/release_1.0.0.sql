@@ -1,9 +1,9 @@
 -- Removes from a new extension the objects that release 1.0.0 does not have. The extension's schema
--- comes first in search_path. The variable is "extension", which is hnswc or vector.
-ALTER EXTENSION :extension DROP OPERATOR CLASS sparsevec_ip_ops USING inverted;
-ALTER EXTENSION :extension DROP OPERATOR FAMILY sparsevec_ip_ops USING inverted;
-ALTER EXTENSION :extension DROP OPERATOR CLASS sparsevec_cosine_ops USING inverted;
-ALTER EXTENSION :extension DROP OPERATOR FAMILY sparsevec_cosine_ops USING inverted;
+-- comes first in search_path. The variable "extension" has the extension's name.
+SELECT format('ALTER EXTENSION %I DROP %s %s', extname, o.type, o.identity)
+FROM pg_extension e JOIN pg_depend ON refobjid = e.oid AND deptype = 'e',
+	pg_identify_object(classid, objid, 0) o
+WHERE extname = :'extension' AND o.identity ~ ' USING inverted$' \gexec
 ALTER EXTENSION :extension DROP ACCESS METHOD inverted;
 ALTER EXTENSION :extension DROP FUNCTION hnsw_inverted_handler;
 SET client_min_messages = warning;

@@ -1,5 +1,5 @@
 -- Removes from a new extension the objects that release 1.1.0 does not have. The extension's schema
--- comes first in search_path. The variable is "extension", which is hnswc or vector.
+-- comes first in search_path. The variable "extension" has the extension's name.
 SELECT format('ALTER EXTENSION %I DROP %s %s', extname, o.type, o.identity)
 FROM pg_extension e JOIN pg_depend ON refobjid = e.oid AND deptype = 'e',
 	pg_identify_object(classid, objid, 0) o

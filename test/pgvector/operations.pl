@@ -142,7 +142,7 @@ foreach my $guide (qw(MONITORING UPGRADING))
 	my $statements = join '', slurp_file("$root/docs/$guide.md") =~ /^ *```sql\n(.*?)^ *```/gms;
 	$statements =~ s/CREATE EXTENSION hnswc;//;
 	$statements =~ s/method => 'ivfflat'/method => 'hnswc_ivf'/;
-	$statements =~ s/^.*method => 'inverted'.*//m;    # hnswc_pgvector does not have this kind
+	$statements =~ s/^.*method => 'inverted'.*//m;    # not for pgvector's sparsevec
 	unlike(messages($statements =~ s/EXTENSION hnswc\b/$&_pgvector/gr, 'guides'),
 		qr/ERROR/, "the statements of $guide.md run");
 }

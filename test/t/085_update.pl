@@ -30,12 +30,12 @@ sub objects
 }
 
 # Returns a script that turns a new extension into one that an earlier release has created with this
-# version number. hnswc_pgvector has got no objects since 1.0.0, and 1.2.0 has the current ones.
+# version number. Up to 1.2.0, hnswc_pgvector has only the objects of 1.0.0.
 sub old_release
 {
 	my ($release, $name, $version) = @_;
 	my $library = $name eq 'vector' ? 'hnswc' : $name;
-	my @steps = grep { $_ ge $release } beside_pgvector() ? () : qw(1.1.0 1.0.0);
+	my @steps = grep { beside_pgvector() || $_ ge $release } qw(1.2.0 1.1.0 1.0.0);
 	push @steps, $release if $release lt '0.6.0';
 	return
 		  "\\set extension $name\n\\set library '\$libdir/$library'\n"
@@ -126,7 +126,7 @@ my $search_inverted = join '', 'SET enable_seqscan = off;', map {
 } '<#>', '<=>';
 my $found_inverted = "{7:1}/999\nip\n{7:1}/999\ncosine";
 
-# The update from 1.0.0 adds the access method "inverted", but not to hnswc_pgvector.
+# The update from 1.0.0 adds the access method "inverted". Beside pgvector, it has no sparsevec.
 foreach my $case ([ $cases[0][0], '1.0.0' ], @cases > 1 ? [qw(vector 0.8.10000)] : ())
 {
 	my ($name, $version) = @$case;
@@ -142,11 +142,8 @@ foreach my $case ([ $cases[0][0], '1.0.0' ], @cases > 1 ? [qw(vector 0.8.10000)]
 		"@$case: inserts and searches go on meanwhile");
 	sql("COMMIT PREPARED 'update'");
 	is_deeply(objects($name), $wanted, "@$case: it gives the objects of a new installation");
-	if (beside_pgvector())
-	{
-		is(sql($has_inverted), 0, "@$case: there is still no inverted");
-		next;
-	}
+	is(sql($has_inverted), 1, "@$case: there is inverted");
+	next if beside_pgvector();
 	is(sql("BEGIN; $create_inverted $search_inverted"), $found_inverted, "@$case: inverted works");
 
 	# Other numbers may stand for the objects of 1.0.0, too.
@@ -173,7 +170,7 @@ my $search_words = q{SET enable_seqscan = off; SELECT id FROM items
 	ORDER BY to_tsvector('english', body) <#> bm25_query('items', 'english', 'item 17') LIMIT 1;
 	SELECT index FROM hnswc_last_scan();};
 
-# The update from 1.1.0 adds BM25 for tsvector, but not to hnswc_pgvector.
+# The update from 1.1.0 adds BM25 for tsvector.
 foreach my $case ([ $cases[0][0], '1.1.0' ], @cases > 1 ? [qw(vector 0.8.10100)] : ())
 {
 	my ($name, $version) = @$case;
@@ -188,7 +185,10 @@ foreach my $case ([ $cases[0][0], '1.1.0' ], @cases > 1 ? [qw(vector 0.8.10100)]
 	is_deeply(objects($name), $wanted, "@$case: it gives the objects of a new installation");
 	if (beside_pgvector())
 	{
-		is(scalar(grep { /bm25_/ } @$wanted), 0, "@$case: there is still no BM25");
+		is( sql(q{CREATE TABLE items AS SELECT id, 'item ' || id AS body
+					FROM generate_series(1, 300) id;} . $create_words . $search_words),
+			"17\nwords",
+			"@$case: BM25 works");
 		next;
 	}
 	like($found, qr/^17\|-[\d.]+\nrecipe\|\d+$/, "@$case: the recipe has used its index");
