@@ -1,14 +1,16 @@
 #!/usr/bin/python3
 """Measures the relevance of keyword rankings as nDCG@10, on a collection in the format of BEIR.
 
-The rankings hnswc and ts_rank need psycopg 3 and a database that has hnswc, which PGHOST,
-PGDATABASE and so on select. They use only a temporary table. bm25s needs the Python packages bm25s
-and PyStemmer, and tantivy needs the package tantivy.
+The ranking codes is hnswc with the function split_codes() of docs/KEYWORDS.md. The rankings hnswc,
+codes and ts_rank need psycopg 3 and a database that has hnswc, which PGHOST, PGDATABASE and so on
+select. They use only temporary objects. bm25s needs the Python packages bm25s and PyStemmer, and
+tantivy needs the package tantivy.
 """
 import argparse
 import csv
 import json
 import math
+import re
 import statistics
 from collections.abc import Callable, Iterable
 from functools import partial
@@ -37,6 +39,18 @@ def rank_in_postgresql(search: str, texts: list[str], queries: list[str]) -> lis
                 copy.write_row(row)
         connection.execute("CREATE INDEX ON texts USING inverted (words); ANALYZE texts")
         return [[row[0] for row in connection.execute(search, (query, K))] for query in queries]
+
+
+def rank_with_codes(texts: list[str], queries: list[str]) -> list[list[int]]:
+    import psycopg
+
+    guide = (Path(__file__).parent.parent / "docs" / "KEYWORDS.md").read_text(encoding="utf-8")
+    (function,) = re.findall(r"CREATE FUNCTION (split_codes.*?;)\n", guide, re.DOTALL)
+    with psycopg.connect() as connection:
+        connection.execute("CREATE FUNCTION pg_temp." + function)
+        split = [row[0] for row in connection.execute(
+            "SELECT pg_temp.split_codes(unnest(%s::text[]))", (texts + queries,))]
+    return rank_in_postgresql(BM25, split[:len(texts)], split[len(texts):])
 
 
 def rank_with_bm25s(texts: list[str], queries: list[str]) -> list[list[int]]:
@@ -83,6 +97,7 @@ def rank_with_tantivy(texts: list[str], queries: list[str]) -> list[list[int]]:
 
 RANKINGS: dict[str, Ranking] = {
     "hnswc": partial(rank_in_postgresql, BM25),
+    "codes": rank_with_codes,
     "ts_rank": partial(rank_in_postgresql, TS_RANK),
     "bm25s": rank_with_bm25s,
     "tantivy": rank_with_tantivy,

@@ -27,18 +27,19 @@ CREATE TEMP TABLE chunks (
 """
 INDEXES = """
 CREATE INDEX ON chunks USING hnsw (tenant_id, embedding vector_cosine_ops);
-CREATE INDEX ON chunks USING inverted (words);
+CREATE INDEX ON chunks USING inverted (tenant_id, words);
 """
 
 SEARCH = """
 -- The best chunk of each document, by meaning and by keywords. greatest() tells the planner that
--- the boost for recent documents is at most 0.1, so the search can stop early.
+-- the boost for recent documents is at most 0.1, so the search can stop early. Without an embedding
+-- of the question, only the keywords count.
 WITH by_meaning AS (
     SELECT DISTINCT ON (document_id) document_id, chunks.id,
         0.9 * (1 - (embedding <=> %(embedding)s::vector))
             + 0.1 / (1 + greatest(current_date - published, 0) / 365.0) AS score
     FROM chunks JOIN documents ON documents.id = document_id
-    WHERE tenant_id = %(tenant)s
+    WHERE tenant_id = %(tenant)s AND %(embedding)s::vector IS NOT NULL
     ORDER BY document_id, score DESC),
 by_keywords AS (
     SELECT DISTINCT ON (document_id) document_id, id,

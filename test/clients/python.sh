@@ -19,3 +19,7 @@ for script in {drivers,with_sqlalchemy}.py\ {psycopg,psycopg2,asyncpg} with_djan
 done
 new_database
 client_script "$work" "$work/python/bin/python" -B "$clients/python/loading.py"
+load_search_page
+for client in psycopg psycopg2 asyncpg django; do
+	client_script "$clients/python" "$work/python/bin/python" -B keywords.py "$client"
+done

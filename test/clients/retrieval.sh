@@ -7,7 +7,7 @@ by_retrieve() {
 	same "$(sed -n '1,3s/:.*//p' <<<"$output" | sort | paste -sd,)" 'Coffee,Cold brew,Espresso'
 	has "$output" 'Vector Score'
 	has "$output" 'Index Cond: \(tenant_id = '
-	has "$output" 'Index Scan using chunks_words_idx'
+	has "$output" 'Index Scan using chunks_tenant_id_words_idx'
 	# only the keyword search knows that "grinding" is a form of "grind"
 	output=$(/usr/bin/python3 "$clients/../../examples/retrieve.py" grinding)
 	has "$output" 'Coffee: To make coffee, grind the beans'
