@@ -45,6 +45,7 @@ static const IndexKind hnsw_kind = {
 
 static const IndexKind ivfflat_kind = {
 	.id = KIND_LISTS,
+	.has_key_ranges = true,
 	.latest_version = HNSWC_VERSION,
 	.define_options = ivf_define_options,
 	.define_settings = ivf_define_settings,
@@ -60,6 +61,7 @@ static const IndexKind ivfflat_kind = {
 	.state_size = sizeof(IvfState),
 	.open = ivf_open,
 	.build = &ivf_build_methods,
+	.build_with_keys = &ivf_ordered_build_methods,
 	.insert = ivf_insert,
 	.bulk_delete = ivf_delete_rows,
 	.cleanup = ivf_cleanup,

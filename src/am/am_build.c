@@ -46,6 +46,6 @@ hnswbuildempty(Relation index)
 	IndexParams params;
 
 	options_params(index, &params);
-	params.kind->build->prepare(heap, index, NULL, &params, NULL);
+	build_methods(index)->prepare(heap, index, NULL, &params, NULL);
 	table_close(heap, NoLock);
 }

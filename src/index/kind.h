@@ -40,7 +40,8 @@ typedef struct IndexKind
 	uint32 latest_version;       /* of its format; see HNSWC_MIN_VERSION */
 	bool copies_near_duplicates; /* it keeps these vectors even with RERANK_TABLE */
 	bool stores_terms;           /* instead of codes of vectors; see type/terms.h */
-	bool is_exact; /* its scans miss no row, and have the operator's distances bit for bit */
+	bool has_key_ranges; /* its key columns take the conditions of a B-tree, not only equality */
+	bool is_exact;       /* its scans miss no row, and have the operator's distances bit for bit */
 
 	/* Options and settings */
 
@@ -86,6 +87,7 @@ typedef struct IndexKind
 	 */
 	void (*open)(Relation index, struct IndexState *state, const MetaPage *meta);
 	const struct BuildMethods *build;
+	const struct BuildMethods *build_with_keys; /* NULL if it is the same */
 	/*
 	 * Adds a row; see row_has_vector(). Returns false if it shares the entry of another row, so
 	 * that searches get no more work. Allocates in the current context.

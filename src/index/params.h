@@ -19,6 +19,7 @@ typedef struct IndexParams
 	int ef_construction;
 	int layers;        /* 1: a flat graph, see graph_random_layer(); 0: one with layers */
 	int nkeys;         /* number of columns before the vector */
+	int key_size;      /* bytes of their ordered key; only set for ivfflat */
 	int nincluded;     /* number of included columns */
 	int included_size; /* bytes that their values take in a node */
 	/* Identifies the types whose hash functions were used, see IncludedColumns.types. */

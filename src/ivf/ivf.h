@@ -15,6 +15,10 @@
 
 extern const BuildMethods ivf_build_methods;
 
+/* ivf_build_ordered.c */
+
+extern const BuildMethods ivf_ordered_build_methods;
+
 /* ivf_cells.c */
 
 /*
@@ -31,6 +35,29 @@ extern void ivf_check(struct IndexCheck *check);
 extern void ivf_count(Relation index, bool exact, struct IndexStats *result);
 extern void ivf_estimate(const IndexParams *params, double rows, struct IndexEstimate *estimate);
 extern BlockNumber ivf_prewarm(PageReader *reader, PrewarmWhat what);
+
+/* ivf_check_keys.c */
+
+/* The state of a check of an index with key columns. The caller initializes it. */
+typedef struct IvfKeyCheck
+{
+	IvfStore *store;
+	uint32 nreplaced;     /* when the check began */
+	VisitedSet ids;       /* of centroids */
+	VisitedSet centroids; /* hashes of their ids and values */
+} IvfKeyCheck;
+
+/*
+ * Checks that a leaf's segment, whose centroid has been read, agrees with others of its
+ * centroid_id.
+ */
+extern void ivf_check_centroid_id(IvfKeyCheck *check, const Segment *segment,
+								  const float *centroid);
+
+/*
+ * Checks the keys in a segment of the list that begins with `first`, unless they change meanwhile.
+ */
+extern void ivf_check_keys(const IvfKeyCheck *check, const Segment *first, const Segment *segment);
 
 /* ivf_erase.c */
 

@@ -150,7 +150,10 @@ ivf_segment_allocate(IvfStore *store, const SegmentHeader *header, uint32 nslots
 {
 	const IvfLevel *format = ivf_level(store->ivf, header->level);
 	int wanted = ivf_size_class(format, nslots);
-	SegmentHeader empty = {.id = header->id, .next = header->next, .level = header->level};
+	SegmentHeader empty = {.id = header->id,
+						   .next = header->next,
+						   .centroid_id = header->centroid_id,
+						   .level = header->level};
 	IvfMeta *meta;
 	Buffer meta_buffer = ivf_lock_meta(store, &meta);
 	int size_class = find_free_class(meta, format, wanted, header->level == 0);

@@ -140,8 +140,7 @@ ivf_add_row(BuildProcess *process, const IndexRow *row)
 
 		CHECK_FOR_INTERRUPTS();
 		build->entry->n = 0;
-		ivf_entries_add_row(build->entry, (RowTarget){row->tid, (uint16) i},
-							element_get(&row->vectors, i), row->included);
+		ivf_entries_add_row(build->entry, row, i);
 		centroid = choose_centroid(build, build->entry->vectors);
 		shuffled = shuffle_add(build->rows, centroid / build->bucket_centroids);
 		shuffled->centroid = centroid;

@@ -115,6 +115,18 @@ train_codebooks(const IvfIndex *ivf, BuildSample *sample, const KMeans *cells, f
 							   codebooks);
 }
 
+/* Returns the mean of a transformed sample, allocated in `cxt`, or NULL if it is no centroid. */
+static float *
+sample_mean(const IvfIndex *ivf, const BuildSample *sample, MemoryContext cxt)
+{
+	const float **vectors = palloc(sample->n * sizeof(float *));
+	float *mean = MemoryContextAlloc(cxt, ivf->dims * sizeof(float));
+
+	for (size_t i = 0; i < sample->n; i++)
+		vectors[i] = sample->vectors + i * ivf->dims;
+	return ivf_ranges_mean(ivf, vectors, sample->n, mean) ? mean : NULL;
+}
+
 /*
  * Completes the sample. Sets the parameters, plan->fraction and plan->length_limit from it, and
  * returns cells that fit into the memory of one of `nprocesses`.
@@ -128,7 +140,8 @@ train(const IndexParams *params, BuildSample *sample, int nprocesses, IvfParams 
 	double fraction = trained_fraction(sample_table_vectors(sample));
 	double fitting = ivf_entries_fitting(ivf, ivf_process_memory(nprocesses, 0.5));
 	double cell_rows = Min(CELL_ROWS, fitting / 2 / fraction);
-	double wanted = Min(ceil(sample_table_vectors(sample) / cell_rows), MAX_CELLS);
+	double wanted =
+		params->nkeys > 0 ? 1 : Min(ceil(sample_table_vectors(sample) / cell_rows), MAX_CELLS);
 	uint32 ncells;
 	KMeans cells;
 
@@ -142,12 +155,15 @@ train(const IndexParams *params, BuildSample *sample, int nprocesses, IvfParams 
 		pq_default(code_params->codebooks, ivf->dims, ivf->leaves.quantizer.group_dims);
 	plan->fraction = fraction;
 	plan->length_limit = INFINITY;
+	plan->centroid = NULL;
 	if (sample->n == 0)
 		return (KMeans){0};
 	ivf = ivf_index_create(params, code_params);
 	for (size_t i = sample->n; i-- > 0;)
 		ivf_transform(ivf, sample->vectors + i * sample->dims, sample->vectors + i * ivf->dims);
 	plan->length_limit = ivf_product_sample_limit(ivf, sample->vectors, sample->n);
+	if (params->nkeys > 0)
+		plan->centroid = sample_mean(ivf, sample, GetMemoryChunkContext(plan));
 	ncells = (uint32) Max(Min(wanted, sample->n / MIN_SAMPLE_PER_CELL), 1);
 	cells = kmeans_train(sample->vectors, sample->n, ivf->dims, ncells / IVF_LIST_ROWS + 1, ncells,
 						 CELL_ROUNDS);
@@ -203,6 +219,8 @@ ivf_prepare_cells(Relation heap, Relation index, IndexInfo *info, IndexParams *p
 	if (needs_finer_codes(index, params, sample))
 		params->spec.bits = options_default_bits(&params->spec);
 	metapage_init(&meta, params, ivf_params_size(params));
+	if (params->nkeys > 0)
+		meta.version = IVF_VERSION_KEYS;
 	lists.end = meta.params_block + pages_for(meta.params_size, PAGE_STREAM_SIZE);
 	memcpy(meta.kind_fields, &lists, sizeof(lists));
 	metapage_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, &meta, code_params);

@@ -3,14 +3,15 @@
  *
  * - Each list of the tree has the id and the level that its parent expects, and a possible header.
  *   Its segments end, and have the same finite centroid.
- * - The code of each entry of an inner list is that of its child's routing vector.
+ * - The code of each entry of an inner list is that of its child's routing vector. For an index
+ *   with key columns, see ivf_check_keys.c instead.
  * - The file consists of whole segments. Each is in exactly one list, free list, or the pending
  *   chain, and the meta page has the right number of leaves.
  * - No segment has an id or a stamp that the meta page is yet to give out.
  * - The index has no row twice, and none beyond the end of the table.
- * - With heapallindexed, each row has the code, the vector and the included values of the table's
- *   row. A requantized code is as near to the row's vector as its error says. For arrays, all of
- *   this holds for each vector, and the index has no further vectors.
+ * - With heapallindexed, each row has the key, the code, the vector and the included values of the
+ *   table's row. A requantized code is as near to the row's vector as its error says. For arrays,
+ *   all of this holds for each vector, and the index has no further vectors.
  *
  * Other sessions may replace lists and reuse their segments. So a difference is an error only if
  * the segment still has its id afterwards. The place of each segment is checked only if no segment
@@ -26,7 +27,7 @@
 #include "cacheline.h"
 #include "admin/check.h"
 #include "ivf/ivf.h"
-#include "quantize/recode.h"
+#include "ivf/ivf_entries.h"
 
 /*
  * A code gives the product of its own residual with itself exactly, except for the rounding of the
@@ -49,6 +50,7 @@ typedef struct ListCheck
 	IvfMeta meta;  /* when the check began */
 	uint8 *places; /* by block: number of chains that have the segment which begins there */
 	uint32 nleaves;
+	IvfKeyCheck keys;
 	/* for the details of the result */
 	int64 leaf_pages;
 	int64 inner_pages;
@@ -193,6 +195,8 @@ check_children(ListCheck *lists, const Segment *list, const ListRef *children)
 			!ivf_segment_open(store, children[slot], list->header.level - 1, &child))
 			continue;
 		lists->nchildren++;
+		if (ivf_is_ordered(store->ivf))
+			continue;
 		ivf_read_centroid(store, child.ref.block, lists->vector);
 		ivf_make_routing_vector(store->ivf, lists->vector);
 		if (!has_code(lists, list, slot) && ivf_segment_is_valid(store, child.ref, NULL) &&
@@ -219,6 +223,8 @@ note_rows(ListCheck *lists, const Segment *segment)
 		page_corrupted(store->reader.rel, segment->ref.block,
 					   "The centroid differs from that of the first segment of list %u.",
 					   segment->ref.id);
+	if (ivf_is_ordered(store->ivf))
+		ivf_check_centroid_id(&lists->keys, segment, lists->centroid);
 	for (uint32 slot = 0; slot < segment->layout->capacity; slot++)
 		if (ivf_slot_is_live(&segment->header, slot))
 		{
@@ -237,11 +243,13 @@ check_list(IvfWalk *walk, const Segment *first, const ListRef *children)
 {
 	ListCheck *lists = walk->arg;
 	ListCursor cursor = {walk->store, first->ref, first->header.level};
+	size_t dims = first->format->quantizer.dims;
 
-	ivf_read_centroid(walk->store, first->ref.block, lists->centroid);
+	ivf_segment_read(walk->store, first->ref.block, sizeof(SegmentHeader), dims * sizeof(float),
+					 lists->centroid, READ_CHECKED);
 	if (!ivf_segment_is_valid(walk->store, first->ref, NULL))
 		return false;
-	if (!(distance_length(lists->centroid, walk->store->ivf->dims) < 2 * FASTSCAN_LONGEST))
+	if (!(distance_length(lists->centroid, dims) < 2 * FASTSCAN_LONGEST))
 		page_corrupted(lists->check->index, first->ref.block,
 					   "The norm of the centroid is too large or NaN.");
 	if (first->header.level > 0)
@@ -254,6 +262,8 @@ check_list(IvfWalk *walk, const Segment *first, const ListRef *children)
 		note_place(lists, segment->ref.block);
 		*(first->header.level == 0 ? &lists->leaf_pages : &lists->inner_pages) +=
 			ivf_class_pages(segment->header.size_class);
+		if (ivf_is_ordered(walk->store->ivf))
+			ivf_check_keys(&lists->keys, first, segment);
 		if (first->header.level > 0)
 			continue;
 		lists->free_slots += segment->layout->capacity - ivf_count_live(&segment->header);
@@ -385,17 +395,12 @@ check_each_once(ListCheck *lists)
 	}
 }
 
-/* Returns what differs between a row of the table and its entry, or NULL. */
+/* Returns "code" or "vector" if that part of a slot differs from a vector, and otherwise NULL. */
 static const char *
-find_difference(ListCheck *lists, const Segment *segment, const IndexedRow *row,
-				const IndexRow *values)
+compare_vector(ListCheck *lists, const Segment *segment, uint32 slot, const float *vector)
 {
-	const float *vector = element_get(&values->vectors, row->position);
-	uint32 slot = row->slot;
 	const IvfLevel *format = segment->format;
 	const Quantizer *exact = lists->check->state->vector_quantizer;
-	uint32 size = BLOCK_ROWS * format->included_size;
-	char included[INCLUDED_MAX_SIZE];
 
 	ivf_read_centroid(&lists->store, segment->ref.block, lists->centroid);
 	ivf_transform(lists->store.ivf, vector, lists->vector);
@@ -414,6 +419,34 @@ find_difference(ListCheck *lists, const Segment *segment, const IndexedRow *row,
 								 lists->scratch))
 			return "vector";
 	}
+	return NULL;
+}
+
+/* Returns what differs between a row of the table and its entry, or NULL. */
+static const char *
+find_difference(ListCheck *lists, const Segment *segment, const IndexedRow *row,
+				const IndexRow *values)
+{
+	uint32 slot = row->slot;
+	const IvfLevel *format = segment->format;
+	uint32 size = BLOCK_ROWS * format->included_size;
+	char included[INCLUDED_MAX_SIZE];
+	uint8 key[IVF_MAX_KEY_SIZE];
+	const char *problem;
+
+	if (format->key_size > 0)
+	{
+		ivf_write_key(lists->store.ivf, values, key);
+		if (memcmp(key,
+				   read_part(lists, segment, segment->layout->keys + slot * format->key_size,
+							 format->key_size),
+				   format->key_size) != 0)
+			return "key";
+	}
+	if (row_has_vector(values) &&
+		(problem = compare_vector(lists, segment, slot,
+								  element_get(&values->vectors, row->position))) != NULL)
+		return problem;
 	if (values->included == NULL)
 		return NULL;
 	included_columns_get(
@@ -435,7 +468,7 @@ verify_entry(ListCheck *lists, IndexedRow *row, const IndexRow *values, const ch
 	if (values == NULL)
 		page_corrupted(check->index, row->node, "Row (%u,%u) is in slot %u, but its vector is %s.",
 					   TID_FORMAT_ARGS(&row->tid), row->slot, problem);
-	if (row->position >= values->vectors.n)
+	if (row->position >= Max(values->vectors.n, 1))
 		page_corrupted(check->index, row->node,
 					   "Slot %u has vector %d of row (%u,%u), which has only %d.", row->slot,
 					   row->position + 1, TID_FORMAT_ARGS(&row->tid), values->vectors.n);
@@ -487,6 +520,9 @@ ivf_check(IndexCheck *check)
 	IvfWalk walk;
 
 	ivf_read_meta(&lists.store, &lists.meta);
+	lists.keys = (IvfKeyCheck){&lists.store, lists.meta.nreplaced};
+	visited_init(&lists.keys.ids);
+	visited_init(&lists.keys.centroids);
 	check->nblocks = RelationGetNumberOfBlocks(check->index);
 	lists.places = palloc_extended(check->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	ivf_walk_init(&walk, &lists.store, check_list, &lists);

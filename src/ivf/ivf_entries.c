@@ -7,12 +7,28 @@
 
 #include "ivf/ivf_entries.h"
 #include "miscadmin.h"
+#include "port/pg_bswap.h"
+
+/* Returns the bytes of a code: its row of a block, and its further bits. */
+static Size
+code_bytes(const IvfLevel *format)
+{
+	return format->quantizer.block_size / BLOCK_ROWS + format->quantizer.further_size;
+}
+
+/* Returns the bytes of a slot besides its code. */
+static Size
+data_bytes(const IvfLevel *format)
+{
+	return format->target_size + format->included_size + format->vector_size + format->key_size;
+}
 
 IvfEntries *
 ivf_entries_create(IvfStore *store, int level, const IncludedColumns *included)
 {
 	IvfEntries *entries = palloc(sizeof(IvfEntries));
 	const IvfLevel *format = ivf_level(store->ivf, level);
+	Size kept_size = ivf_is_ordered(store->ivf) ? code_bytes(format) : 0;
 
 	*entries = (IvfEntries){
 		.store = store,
@@ -22,7 +38,8 @@ ivf_entries_create(IvfStore *store, int level, const IncludedColumns *included)
 		.vectors = palloc(0),
 		.sources = palloc(0),
 		.data = palloc(0),
-		.data_size = format->target_size + format->included_size + format->vector_size,
+		.data_size = data_bytes(format) + kept_size,
+		.kept_size = kept_size,
 		.code = palloc(format->vector_size),
 		.block = palloc(format->quantizer.block_size),
 		.scratch = palloc(recode_scratch_size(&format->quantizer)),
@@ -48,7 +65,7 @@ ivf_entries_reserve(IvfEntries *entries, uint32 size)
 	Assert(size >= entries->n);
 	entries->size = size;
 	entries->vectors =
-		repalloc_huge(entries->vectors, size * entries->store->ivf->dims * sizeof(float));
+		repalloc_huge(entries->vectors, size * entries->format->quantizer.dims * sizeof(float));
 	entries->sources = repalloc_huge(entries->sources, size * sizeof(EntrySource));
 	entries->data = repalloc_huge(entries->data, size * entries->data_size);
 }
@@ -64,23 +81,63 @@ append_entry(IvfEntries *entries)
 }
 
 void
-ivf_entries_add_row(IvfEntries *entries, RowTarget row, const float *vector, const char *included)
+ivf_entries_add_row(IvfEntries *entries, const IndexRow *row, int position)
 {
+	const IvfIndex *ivf = entries->store->ivf;
 	const IvfLevel *format = entries->format;
-	char *data = append_entry(entries);
+	uint32 i = entries->n;
+	char *data = memset(append_entry(entries), 0, data_bytes(format));
+	const float *vector;
 
 	Assert(entries->level == 0);
-	ivf_transform(entries->store->ivf, vector, ivf_entry_vector(entries, entries->n - 1));
-	memcpy(data, &row, format->target_size);
+	memcpy(data, &(RowTarget){row->tid, (uint16) position}, format->target_size);
 	data += format->target_size;
 	if (format->included_size > 0)
-		memcpy(data, included, format->included_size);
+		memcpy(data, row->included, format->included_size);
+	if (ivf_is_ordered(ivf))
+		ivf_write_key(ivf, row, ivf_entry_key(entries, i));
+	if (!row_has_vector(row))
+	{
+		memset(ivf_entry_vector(entries, i), 0, ivf->dims * sizeof(float));
+		return;
+	}
+	vector = element_get(&row->vectors, position);
+	ivf_transform(ivf, vector, ivf_entry_vector(entries, i));
 	if (format->vector_size > 0)
 	{
 		code_encode(entries->store->reader.state->vector_quantizer, vector, entries->code,
 					entries->scratch);
 		memcpy(data + format->included_size, entries->code, format->vector_size);
 	}
+}
+
+void
+ivf_write_key(const IvfIndex *ivf, const IndexRow *row, uint8 *key)
+{
+	*key = row_has_vector(row) ? IVF_ROW_VECTOR : row->is_null ? IVF_ROW_NULL : IVF_ROW_ZERO;
+	ordered_key_write(&ivf->keys, row->values, row->isnull, key + 1);
+}
+
+void
+ivf_make_bound(const IvfLevel *format, const uint8 *key, const void *target, uint8 *bound)
+{
+	uint16 words[3]; /* of a TID, which has the most significant one first */
+
+	memcpy(bound, key, format->key_size);
+	if (format->key_size == format->bound_size)
+		return;
+	memcpy(words, target, sizeof(words));
+	for (int i = 0; i < lengthof(words); i++)
+		words[i] = pg_hton16(words[i]);
+	memcpy(bound + format->key_size, words, sizeof(words));
+}
+
+void
+ivf_entries_add_child(IvfEntries *entries, ListRef list, const uint8 *bound)
+{
+	Assert(entries->level > 0);
+	memcpy(append_entry(entries), &list, sizeof(list));
+	memcpy(ivf_entry_key(entries, entries->n - 1), bound, entries->format->key_size);
 }
 
 void
@@ -118,7 +175,7 @@ ivf_entries_remove_list(IvfEntries *entries, uint32 id)
 			continue;
 		entries->sources[i] = entries->sources[--entries->n];
 		memmove(ivf_entry_vector(entries, i), ivf_entry_vector(entries, entries->n),
-				entries->store->ivf->dims * sizeof(float));
+				entries->format->quantizer.dims * sizeof(float));
 		memmove(entries->data + i * entries->data_size,
 				entries->data + entries->n * entries->data_size, entries->data_size);
 	}
@@ -136,9 +193,9 @@ typedef union SlotRanges
 {
 	struct
 	{
-		Range block, included, target, further, vector;
+		Range block, included, key, target, further, vector;
 	};
-	Range all[5];
+	Range all[6];
 } SlotRanges;
 
 #define SHARED_RANGES 2
@@ -156,6 +213,7 @@ slot_ranges(const Segment *segment, uint32 slot)
 	return (SlotRanges){{
 		.block = {layout->blocks + slot / BLOCK_ROWS * block_size, block_size},
 		.included = {layout->included + slot / BLOCK_ROWS * included_size, included_size},
+		.key = {layout->keys + slot * format->key_size, format->key_size},
 		.target = {layout->targets + slot * format->target_size, format->target_size},
 		.further = {layout->further + slot * further_size, further_size},
 		.vector = {layout->vectors + slot * format->vector_size, format->vector_size},
@@ -175,31 +233,50 @@ slot_code_in(const Segment *segment, uint32 slot, uint8 *image)
 Size
 ivf_encoded_size(const IvfLevel *format)
 {
-	const FastScanQuantizer *quantizer = &format->quantizer;
+	return INTALIGN(offsetof(EncodedEntry, bytes) + code_bytes(format) + data_bytes(format));
+}
 
-	return INTALIGN(offsetof(EncodedEntry, bytes) + quantizer->block_size / BLOCK_ROWS +
-					quantizer->further_size + format->target_size + format->included_size +
-					format->vector_size);
+static bool
+keeps_code(const IvfEntries *entries, uint32 i, const float *centroid)
+{
+	return entries->kept_size > 0 && centroid != NULL &&
+		   entries->sources[i].error.centroid == centroid;
+}
+
+bool
+ivf_entry_is_requantized(const IvfEntries *entries, uint32 i, const float *centroid)
+{
+	const EntrySource *source = &entries->sources[i];
+
+	return keeps_code(entries, i, centroid) ? source->was_requantized
+											: source->error.deviation != 0;
 }
 
 void
 ivf_entry_encode(const IvfEntries *entries, uint32 i, const float *centroid, EncodedEntry *encoded)
 {
-	const FastScanQuantizer *quantizer = &entries->format->quantizer;
+	const IvfLevel *format = entries->format;
+	const FastScanQuantizer *quantizer = &format->quantizer;
 	const float *vector = ivf_entry_vector(entries, i);
+	const char *data = entries->data + i * entries->data_size;
 	uint8 *further = encoded->bytes + quantizer->block_size / BLOCK_ROWS;
 
-	memset(encoded, 0, ivf_encoded_size(entries->format));
-	if (quantizer->metric == METRIC_IP)
+	memset(encoded, 0, ivf_encoded_size(format));
+	if (quantizer->metric == METRIC_IP && format->key_size == 0)
 		encoded->length = (float) distance_length(vector, quantizer->dims);
 	encoded->is_killed = entries->sources[i].is_killed;
-	encoded->is_requantized = ivf_entry_is_requantized(entries, i);
-	recode_encode(quantizer, vector, &entries->sources[i].error, centroid,
-				  (FastScanCode){entries->block, 0, quantizer->further_size > 0 ? further : NULL},
-				  entries->scratch);
-	fastscan_get_row(quantizer, entries->block, 0, encoded->bytes);
-	memcpy(further + quantizer->further_size, entries->data + i * entries->data_size,
-		   entries->data_size);
+	encoded->is_requantized = ivf_entry_is_requantized(entries, i, centroid);
+	if (keeps_code(entries, i, centroid))
+		memcpy(encoded->bytes, data + data_bytes(format), entries->kept_size);
+	else if (quantizer->dims > 0)
+	{
+		recode_encode(
+			quantizer, vector, &entries->sources[i].error, centroid,
+			(FastScanCode){entries->block, 0, quantizer->further_size > 0 ? further : NULL},
+			entries->scratch);
+		fastscan_get_row(quantizer, entries->block, 0, encoded->bytes);
+	}
+	memcpy(further + quantizer->further_size, data, data_bytes(format));
 }
 
 /* Copies an entry to a slot of `image`, a copy of a segment's stream. */
@@ -220,7 +297,9 @@ put_entry(const IvfEntries *entries, const EncodedEntry *encoded, const Segment 
 	if (entries->included != NULL)
 		included_columns_put(entries->included, data, (char *) image + ranges.included.offset,
 							 slot % BLOCK_ROWS);
-	memcpy(image + ranges.vector.offset, data + format->included_size, format->vector_size);
+	data += format->included_size;
+	memcpy(image + ranges.vector.offset, data, format->vector_size);
+	memcpy(image + ranges.key.offset, data + format->vector_size, format->key_size);
 }
 
 /* Writes a range of `image`, a copy of a segment's stream, to the segment. */
@@ -240,7 +319,8 @@ ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uin
 	float *centroid = (float *) (image + sizeof(SegmentHeader));
 	EncodedEntry *encoded = palloc(ivf_encoded_size(entries->format));
 
-	ivf_read_centroid(store, block, centroid);
+	if (entries->format->quantizer.dims > 0)
+		ivf_read_centroid(store, block, centroid);
 	ivf_entry_encode(entries, i, centroid, encoded);
 	for (const Range *range = ranges.all; range < ranges.all + SHARED_RANGES; range++)
 		ivf_segment_read(store, block, range->offset, range->size, image + range->offset,
@@ -278,7 +358,11 @@ ivf_erase_slots(const IvfEntries *entries, const Segment *segment, const uint32 
 			write_range(store, segment, slot_ranges(segment, slot).vector, image);
 		}
 		write_range(store, segment, shared.included, image);
-		/* last, because a slot without a code counts as erased */
+		/* last, because a slot without a key and a code counts as erased */
+		for (uint32 rest = slots[b]; rest != 0; rest &= rest - 1)
+			write_range(store, segment,
+						slot_ranges(segment, b * BLOCK_ROWS + pg_rightmost_one_pos32(rest)).key,
+						image);
 		write_range(store, segment, shared.block, image);
 	}
 	pfree(zeros);
@@ -292,6 +376,7 @@ begin_segment(ListWriter *writer)
 	IvfStore *store = writer->entries->store;
 	SegmentHeader header = {.id = writer->list.block != 0 ? writer->list.id : ivf_new_id(store),
 							.next = writer->list.block,
+							.centroid_id = writer->centroid_id,
 							.level = (uint8) writer->entries->level};
 
 	ivf_segment_allocate(store, &header, Min(writer->nleft + writer->nspare, IVF_MAX_SLOTS), 0,
@@ -299,11 +384,16 @@ begin_segment(ListWriter *writer)
 	Assert(header.level == 0 ||
 		   (header.next == 0 && writer->nleft <= writer->segment.layout->capacity));
 	/* its children have lower ids */
-	writer->segment.header.stamp = header.level > 0 ? header.id : 0;
+	if (header.level > 0)
+		writer->segment.header.stamp = header.id;
 	writer->list = writer->segment.ref;
 	writer->image = palloc0(writer->segment.layout->end);
-	memcpy(writer->image + sizeof(SegmentHeader), writer->centroid,
-		   store->ivf->dims * sizeof(float));
+	if (writer->centroid != NULL)
+		memcpy(writer->image + sizeof(SegmentHeader), writer->centroid,
+			   store->ivf->dims * sizeof(float));
+	if (writer->bound != NULL)
+		memcpy(writer->image + writer->segment.layout->bound, writer->bound,
+			   writer->segment.format->bound_size);
 }
 
 void
@@ -320,7 +410,7 @@ ivf_list_add(ListWriter *writer, const EncodedEntry *encoded)
 	slot = header->nwritten++;
 	put_entry(writer->entries, encoded, segment, slot, writer->image);
 	ivf_slots_add(header->live, slot);
-	if (segment->format->quantizer.metric == METRIC_IP)
+	if (encoded->length > 0)
 		header->longest = fmaxf(header->longest, encoded->length);
 	if (encoded->is_killed)
 		ivf_slots_add(header->killed, slot);
@@ -335,6 +425,29 @@ ivf_list_add(ListWriter *writer, const EncodedEntry *encoded)
 	writer->image = NULL;
 }
 
+void
+ivf_list_add_members(ListWriter *writer, uint32 *members, uint32 n)
+{
+	const IvfEntries *entries = writer->entries;
+	EncodedEntry *encoded = palloc(ivf_encoded_size(entries->format));
+
+	for (uint32 i = 0, nrequantized = 0; i < n; i++)
+	{
+		uint32 member = members[i];
+
+		if (!ivf_entry_is_requantized(entries, member, writer->centroid))
+			continue;
+		members[i] = members[nrequantized];
+		members[nrequantized++] = member;
+	}
+	for (uint32 i = 0; i < n; i++)
+	{
+		ivf_entry_encode(entries, members[i], writer->centroid, encoded);
+		ivf_list_add(writer, encoded);
+	}
+	pfree(encoded);
+}
+
 /* Sets the vector of entry i from its slot in `image`. Returns false if it is not finite. */
 static bool
 get_vector(IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot, uint8 *image,
@@ -343,6 +456,12 @@ get_vector(IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot, u
 	IvfStore *store = entries->store;
 	float *vector = ivf_entry_vector(entries, i);
 
+	if (ivf_is_ordered(store->ivf) &&
+		(entries->level > 0 || *ivf_entry_key(entries, i) != IVF_ROW_VECTOR))
+	{
+		memset(vector, 0, entries->format->quantizer.dims * sizeof(float));
+		return true;
+	}
 	if (entries->level > 0)
 	{
 		ivf_read_centroid(store, ((const ListRef *) entries->data)[i].block, vector);
@@ -373,6 +492,7 @@ get_entry(IvfEntries *entries, const Segment *segment, uint32 slot, uint8 *image
 
 	entries->sources[i].list = segment->ref.id;
 	entries->sources[i].is_killed = ivf_slot_is_killed(&segment->header, slot);
+	entries->sources[i].was_requantized = slot < segment->header.nrequantized;
 	if (entries->level == 0)
 		ivf_check_tid(entries->store, segment->ref.block,
 					  (ItemPointer) (image + ranges.target.offset));
@@ -382,6 +502,15 @@ get_entry(IvfEntries *entries, const Segment *segment, uint32 slot, uint8 *image
 		included_columns_get(entries->included, (char *) image + ranges.included.offset,
 							 slot % BLOCK_ROWS, data);
 	memcpy(data + format->included_size, image + ranges.vector.offset, format->vector_size);
+	memcpy(ivf_entry_key(entries, i), image + ranges.key.offset, format->key_size);
+	if (entries->kept_size > 0)
+	{
+		uint8 *code = ivf_entry_key(entries, i) + format->key_size;
+
+		fastscan_get_row(&format->quantizer, image + ranges.block.offset, slot % BLOCK_ROWS, code);
+		memcpy(code + entries->kept_size - ranges.further.size, image + ranges.further.offset,
+			   ranges.further.size);
+	}
 	if (!get_vector(entries, i, segment, slot, image, centroid))
 		page_corrupted(entries->store->reader.rel, segment->ref.block,
 					   "The vector of the entry in slot %u is not finite.", slot);

@@ -6,7 +6,7 @@
 
 #include "postgres.h"
 
-#include "index/column/included_columns.h"
+#include "index/column/index_row.h"
 #include "ivf/ivf_segment.h"
 #include "quantize/recode.h"
 
@@ -16,6 +16,7 @@ typedef struct EntrySource
 	DecodeError error; /* of its vector */
 	uint32 list;       /* id */
 	bool is_killed;
+	bool was_requantized;
 } EntrySource;
 
 /* Entries of one level, in memory. */
@@ -29,10 +30,14 @@ typedef struct IvfEntries
 	uint32 size;
 	float *vectors; /* transformed */
 	EntrySource *sources;
-	/* for each entry: its target, then its included values, then its vector as it is stored */
+	/*
+	 * For each entry: its target, its included values, its vector as it is stored, and its key.
+	 * With key columns, the code that it had in its list follows.
+	 */
 	char *data;
 	Size data_size;
-	void *code; /* working memory for encoding */
+	Size kept_size; /* of that code */
+	void *code;     /* working memory for encoding */
 	uint8 *block;
 	void *scratch;
 } IvfEntries;
@@ -47,14 +52,16 @@ typedef struct EncodedEntry
 	uint8 bytes[FLEXIBLE_ARRAY_MEMBER];
 } EncodedEntry;
 
-/* Adds new segments to a pending list. The caller initializes the first five fields. */
+/* Adds new segments to a pending list. The caller initializes the first seven fields. */
 typedef struct ListWriter
 {
 	const IvfEntries *entries; /* only tells the format */
 	const float *centroid;
-	uint32 nleft;  /* number of entries that will be added */
-	uint32 nspare; /* number of slots to leave free */
-	ListRef list;  /* its first segment; block 0: the list does not exist yet */
+	uint32 nleft;       /* number of entries that will be added */
+	uint32 nspare;      /* number of slots to leave free */
+	ListRef list;       /* its first segment; block 0: the list does not exist yet */
+	uint32 centroid_id; /* only with key columns, like the next field */
+	const uint8 *bound;
 	Segment segment;
 	uint8 *image; /* the stream of the segment that is being filled, or NULL */
 } ListWriter;
@@ -65,9 +72,11 @@ extern IvfEntries *ivf_entries_create(IvfStore *store, int level, const Included
 /* Allocates memory for this number of entries, which saves growing in steps. */
 extern void ivf_entries_reserve(IvfEntries *entries, uint32 size);
 
-/* Appends a vector of a row. `vector` is not transformed. */
-extern void ivf_entries_add_row(IvfEntries *entries, RowTarget row, const float *vector,
-								const char *included);
+/* Appends the vector of a row at this position. A row without a vector gets zeros. */
+extern void ivf_entries_add_row(IvfEntries *entries, const IndexRow *row, int position);
+
+/* With key columns: appends the entry that leads to a list with this lower bound. */
+extern void ivf_entries_add_child(IvfEntries *entries, ListRef list, const uint8 *bound);
 
 /* Appends the entry that leads to a list with this centroid. */
 extern void ivf_entries_add_list(IvfEntries *entries, ListRef list, const float *centroid);
@@ -87,15 +96,29 @@ extern void ivf_entries_remove_list(IvfEntries *entries, uint32 id);
 static inline float *
 ivf_entry_vector(const IvfEntries *entries, uint32 i)
 {
-	return entries->vectors + i * entries->store->ivf->dims;
+	return entries->vectors + i * entries->format->quantizer.dims;
 }
 
-/* Returns true if the vector of entry i is not exact, so that its next code is requantized. */
-static inline bool
-ivf_entry_is_requantized(const IvfEntries *entries, uint32 i)
+/* Returns the key of entry i: that of its row, or the bound of its child. */
+static inline uint8 *
+ivf_entry_key(const IvfEntries *entries, uint32 i)
 {
-	return entries->sources[i].error.deviation != 0;
+	return (uint8 *) entries->data + (i + 1) * entries->data_size - entries->kept_size -
+		   entries->format->key_size;
 }
+
+/* Writes the key of a row to ivf->leaves.key_size bytes. May allocate in the current context. */
+extern void ivf_write_key(const IvfIndex *ivf, const IndexRow *row, uint8 *key);
+
+/* Writes the bound of an entry, whose key and target are given, to format->bound_size bytes. */
+extern void ivf_make_bound(const IvfLevel *format, const uint8 *key, const void *target,
+						   uint8 *bound);
+
+/*
+ * Returns true if entry i will have a requantized code in a list with this centroid. With key
+ * columns, it keeps its code if `centroid` is the pointer with which it was read.
+ */
+extern bool ivf_entry_is_requantized(const IvfEntries *entries, uint32 i, const float *centroid);
 
 /* Returns the row of entry i of a leaf. */
 extern RowTarget ivf_entry_row(const IvfEntries *entries, uint32 i);
@@ -125,6 +148,11 @@ extern Size ivf_encoded_size(const IvfLevel *format);
 /* Encodes entry i for a list with this centroid. Sets all bytes of *encoded. */
 extern void ivf_entry_encode(const IvfEntries *entries, uint32 i, const float *centroid,
 							 EncodedEntry *encoded);
+
+/*
+ * Encodes the n entries whose numbers are in `members`, which it reorders, and adds them to a list.
+ */
+extern void ivf_list_add_members(ListWriter *writer, uint32 *members, uint32 n);
 
 /*
  * Adds an entry to a list. Allocates and writes segments as needed; after the last entry,

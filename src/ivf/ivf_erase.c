@@ -38,8 +38,11 @@ ivf_centroid_copies(IvfStore *store, const Segment *segment, const uint32 *remov
 	float least_kept = INFINITY;
 	uint8 *block;
 
-	/* a segment that an insert has added is younger than the centroid */
-	if (segment->header.nwritten == 0)
+	/*
+	 * A segment that an insert has added is younger than the centroid. With key columns, a copy
+	 * never becomes a centroid.
+	 */
+	if (segment->header.nwritten == 0 || ivf_is_ordered(store->ivf))
 		return false;
 	block = palloc(quantizer->block_size);
 	for (uint32 b = 0; b < IVF_MAX_BLOCKS; b++)
@@ -58,15 +61,20 @@ ivf_centroid_copies(IvfStore *store, const Segment *segment, const uint32 *remov
 	return least_removed < COPY_RESIDUAL * least_kept;
 }
 
-/* Sets the bits of the slots that have a code but no entry. Returns false if there are none. */
+/*
+ * Sets the bits of the slots that have a code or a key, but no entry. Returns false if there are
+ * none.
+ */
 static bool
 find_unerased(IvfStore *store, const Segment *segment, uint32 *slots)
 {
-	static const PGAlignedBlock zeros; /* a row of a block is smaller than a page */
 	const FastScanQuantizer *quantizer = &segment->format->quantizer;
 	uint8 *block = palloc(quantizer->block_size);
+	uint32 row_size = quantizer->block_size / BLOCK_ROWS;
+	uint32 key_size = segment->format->key_size;
 	uint32 block_read = PG_UINT32_MAX;
-	PGAlignedBlock row;
+	uint8 *row = palloc(row_size + key_size);
+	uint8 *zeros = palloc0(row_size + key_size);
 	bool found = false;
 
 	memset(slots, 0, IVF_MAX_BLOCKS * sizeof(uint32));
@@ -76,13 +84,17 @@ find_unerased(IvfStore *store, const Segment *segment, uint32 *slots)
 			continue;
 		if (block_read != slot / BLOCK_ROWS)
 			read_block(store, segment, block_read = slot / BLOCK_ROWS, block);
-		fastscan_get_row(quantizer, block, slot % BLOCK_ROWS, (uint8 *) row.data);
-		if (memcmp(row.data, zeros.data, quantizer->block_size / BLOCK_ROWS) != 0)
+		fastscan_get_row(quantizer, block, slot % BLOCK_ROWS, row);
+		ivf_segment_read(store, segment->ref.block, segment->layout->keys + slot * key_size,
+						 key_size, row + row_size, READ_CHECKED);
+		if (memcmp(row, zeros, row_size + key_size) != 0)
 		{
 			ivf_slots_add(slots, slot);
 			found = true;
 		}
 	}
+	pfree(zeros);
+	pfree(row);
 	pfree(block);
 	return found;
 }

@@ -8,18 +8,39 @@
  *
  *   SegmentHeader   224 bytes
  *   centroid        a float for each padded dimension
+ *   bound           with key columns: a bound in the list's range
  *   blocks          for each 32 slots: a block of codes (quantize/fastscan.h)
  *   included        leaves, for each 32 slots: a block of values (index/column/included_columns.h)
+ *   keys            with key columns, for each slot: the key of its row, or the bound of its child
  *   targets         for each slot: the RowTarget of its row, or the ListRef of its child
  *   further         for each slot: the further bits of its code
  *   vectors         leaves, for each slot: its vector, if the index stores these
+ *
+ * In an index with key columns, inner lists have neither a centroid nor codes. A row's key is its
+ * IvfRowKind and its ordered key (index/column/ordered_key.h). A bound is a key and a TID, with the
+ * most significant bytes first, so memcmp() orders bounds.
  */
 #ifndef HNSWC_IVF_FORMAT_H
 #define HNSWC_IVF_FORMAT_H
 
 #include "postgres.h"
 
+#include "index/column/ordered_key.h"
 #include "index/format.h"
+
+/* The format version of an index with key columns. The others have HNSWC_MIN_VERSION. */
+#define IVF_VERSION_KEYS 10
+
+/* The first byte of a row's key. It keeps rows without a vector out of the range of a search. */
+typedef enum IvfRowKind
+{
+	IVF_ROW_VECTOR = 1,
+	IVF_ROW_ZERO, /* a zero vector under the cosine distance */
+	IVF_ROW_NULL,
+} IvfRowKind;
+
+#define IVF_MAX_KEY_SIZE (1 + ORDERED_KEY_MAX_SIZE)
+#define IVF_MAX_BOUND_SIZE (IVF_MAX_KEY_SIZE + sizeof(ItemPointerData))
 
 /*
  * Average number of entries of a new list. Lists of 250 need 33 % fewer rows than lists of
@@ -62,6 +83,10 @@ typedef struct SegmentHeader
 	{
 		uint32 stamp;  /* inner list: IvfMeta.next_id when it last got new entries */
 		float longest; /* leaf for inner products: greatest length of its first rows; 0: unknown */
+		/*
+		 * leaf with key columns: leaves with the same number have the same centroid; 0: the origin
+		 */
+		uint32 centroid_id;
 	};
 	uint32 nwritten;  /* number of entries when the segment was written */
 	uint32 ninserted; /* number of entries that were added later */
@@ -105,8 +130,10 @@ typedef struct IvfParams
 typedef struct SegmentLayout
 {
 	uint32 capacity; /* number of slots; 0 if the segment is too small for its level */
+	uint32 bound;
 	uint32 blocks;
 	uint32 included;
+	uint32 keys;
 	uint32 targets;
 	uint32 further;
 	uint32 vectors;

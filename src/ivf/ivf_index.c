@@ -36,9 +36,12 @@ layout_for(const IvfLevel *level, uint32 capacity)
 	SegmentLayout layout = {capacity};
 	uint32 end;
 
-	layout.blocks = sizeof(SegmentHeader) + level->quantizer.dims * sizeof(float);
+	layout.bound = sizeof(SegmentHeader) + level->quantizer.dims * sizeof(float);
+	/* blocks have floats */
+	layout.blocks = INTALIGN(layout.bound + level->bound_size);
 	layout.included = layout.blocks + nblocks * level->quantizer.block_size;
-	end = layout.included + nblocks * BLOCK_ROWS * level->included_size;
+	layout.keys = layout.included + nblocks * BLOCK_ROWS * level->included_size;
+	end = layout.keys + capacity * level->key_size;
 	layout.targets = (end + IVF_TARGET_ALIGN - 1) / IVF_TARGET_ALIGN * IVF_TARGET_ALIGN;
 	layout.further = layout.targets + capacity * level->target_size;
 	layout.vectors = layout.further + capacity * level->quantizer.further_size;
@@ -76,11 +79,18 @@ ivf_index_create(const IndexParams *params, const IvfParams *code_params)
 	ivf->leaves.included_size = params->included_size;
 	ivf->leaves.target_size = params->is_array ? sizeof(RowTarget) : sizeof(ItemPointerData);
 	ivf->leaves.vector_size = params_vector_size(params);
-	compute_layouts(&ivf->leaves);
-	/* a row belongs to the nearest centroid by L2, whatever the index's metric is */
-	ivf->inner.quantizer =
-		fastscan_quantizer(spec->dims, ivf->dims, CODE_FINE_BITS_FOR(spec->dims), METRIC_L2, NULL);
 	ivf->inner.target_size = sizeof(ListRef);
+	if (params->key_size > 0)
+	{
+		ivf->leaves.key_size = 1 + params->key_size;
+		ivf->inner.key_size = ivf->inner.bound_size = ivf->leaves.bound_size =
+			ivf->leaves.key_size + sizeof(ItemPointerData);
+	}
+	else
+		/* a row belongs to the nearest centroid by L2, whatever the index's metric is */
+		ivf->inner.quantizer = fastscan_quantizer(spec->dims, ivf->dims,
+												  CODE_FINE_BITS_FOR(spec->dims), METRIC_L2, NULL);
+	compute_layouts(&ivf->leaves);
 	compute_layouts(&ivf->inner);
 	ivf->first_block = HNSWC_META_BLOCK + 1 + pages_for(ivf_params_size(params), PAGE_STREAM_SIZE);
 	if (code_params == NULL)
@@ -96,7 +106,11 @@ ivf_open(Relation index, IndexState *state, const MetaPage *meta)
 {
 	const CodeSpec *spec = &state->params.spec;
 	const IvfParams *code_params;
+	OrderedColumns keys;
 
+	ordered_key_open(index, &keys);
+	state->params.key_size = keys.size;
+	META_CHECK_EQUAL(version, keys.n > 0 ? IVF_VERSION_KEYS : HNSWC_MIN_VERSION);
 	if (!fastscan_has_bits(spec->bits))
 		state_raise_no_quantizer(index, meta);
 	code_params = metapage_read_params(index, meta, ivf_params_size(&state->params));
@@ -105,6 +119,7 @@ ivf_open(Relation index, IndexState *state, const MetaPage *meta)
 					   "The scale of the vectors is %g, expected 2^-200 to 2^200.",
 					   code_params->scale);
 	ivf_state(state)->ivf = ivf_index_create(&state->params, code_params);
+	ivf_state(state)->ivf->keys = keys;
 }
 
 int
@@ -121,7 +136,8 @@ ivf_size_class(const IvfLevel *level, uint32 nslots)
 Size
 ivf_part_size(const IvfIndex *ivf)
 {
-	return Max(Max(ivf->inner.quantizer.block_size, ivf->leaves.vector_size),
+	return Max(Max(Max(ivf->inner.quantizer.block_size, ivf->leaves.quantizer.block_size),
+				   ivf->leaves.vector_size),
 			   IVF_MAX_SLOTS * sizeof(ListRef));
 }
 

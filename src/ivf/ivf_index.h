@@ -18,8 +18,10 @@
 /* The format of the leaves, or of the inner lists. */
 typedef struct IvfLevel
 {
-	FastScanQuantizer quantizer;
-	uint32 included_size; /* bytes per slot, as the following two */
+	FastScanQuantizer quantizer; /* all zeros if the entries have no codes */
+	uint32 bound_size;           /* bytes of a list's bound; 0 without key columns */
+	uint32 included_size;        /* bytes per slot, as the following three */
+	uint32 key_size;
 	uint32 target_size;
 	uint32 vector_size;
 	SegmentLayout layouts[IVF_CLASSES];
@@ -33,6 +35,7 @@ typedef struct IvfIndex
 	uint32 *signs; /* of the rotation */
 	IvfLevel leaves;
 	IvfLevel inner;
+	OrderedColumns keys;
 	BlockNumber first_block; /* of the first segment */
 } IvfIndex;
 
@@ -68,6 +71,13 @@ static inline const IvfLevel *
 ivf_level(const IvfIndex *ivf, int level)
 {
 	return level == 0 ? &ivf->leaves : &ivf->inner;
+}
+
+/* Returns true if the index has key columns, so that its lists are ordered by keys. */
+static inline bool
+ivf_is_ordered(const IvfIndex *ivf)
+{
+	return ivf->leaves.key_size > 0;
 }
 
 /* Returns true if the leaves have the vectors of their rows. */

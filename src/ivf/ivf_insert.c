@@ -1,9 +1,10 @@
 /*
  * ivf_insert.c: adds a row to an ivfflat index.
  *
- * The row goes to a free slot of the leaf with the nearest centroid. It is written first, and then
- * its bit is set in the header. A full leaf gets another segment. If the leaf becomes too long, the
- * insert splits it, unless another session is changing the tree. It never reads the table.
+ * The row goes to a free slot of the leaf with the nearest centroid or, with key columns, of the
+ * leaf whose range has its key. It is written first, and then its bit is set in the header. A full
+ * leaf gets another segment. If the leaf becomes too long, the insert splits it, unless another
+ * session is changing the tree. It never reads the table.
  *
  * The vectors of an array are added one by one. After an error or a crash, the row is dead, and
  * VACUUM removes those that were added.
@@ -17,6 +18,7 @@
 #include "ivf/ivf.h"
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_product.h"
+#include "ivf/ivf_route.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
 #include "utils/memutils.h"
@@ -36,9 +38,14 @@ insert_first(IvfStore *store, const IvfEntries *entry)
 	ivf_read_meta(store, &meta);
 	if (meta.root.block == 0)
 	{
+		ListRange all = {.centroid = palloc0(store->ivf->dims * sizeof(float))};
+		IvfPartition partition;
+
 		ivf_free_pending(store);
-		ivf_set_root(store, ivf_partition(entry, 1, NULL, 0, IVF_MAX_NEW_LISTS, INFINITY).lists[0],
-					 1);
+		partition = ivf_is_ordered(store->ivf)
+						? ivf_ranges_divide(entry, 1, 1, &all)
+						: ivf_partition(entry, 1, NULL, 0, IVF_MAX_NEW_LISTS, INFINITY);
+		ivf_set_root(store, partition.lists[0], 1);
 	}
 	locks_release_maintenance(store->reader.rel);
 	return meta.root.block == 0;
@@ -94,7 +101,11 @@ insert_in_leaf(IvfStore *store, const IvfEntries *entry, ListRef leaf)
 			chosen = cursor.segment;
 	}
 	if (chosen.ref.block == 0)
-		ivf_segment_allocate(store, &(SegmentHeader){.id = leaf.id},
+		ivf_segment_allocate(store,
+							 &(SegmentHeader){.id = leaf.id,
+											  .centroid_id = ivf_is_ordered(store->ivf)
+																 ? cursor.segment.header.centroid_id
+																 : 0},
 							 (uint32) Min(Max(GROWTH * counts.nlive, BLOCK_ROWS), IVF_MAX_SLOTS),
 							 leaf.block, &chosen);
 	/* the insert that added a segment may have failed before it wrote the centroid */
@@ -113,29 +124,52 @@ insert_in_leaf(IvfStore *store, const IvfEntries *entry, ListRef leaf)
 	return counts;
 }
 
-/* Finds the nearest leaf and locks it. Its block is 0 if the tree is empty. */
+/* Returns the leaf with the nearest centroid, and sets *meta to that before the descent. */
 static ListRef
-lock_nearest_leaf(IvfStore *store, const float *vector)
+find_nearest_leaf(IvfStore *store, const float *vector, IvfMeta *meta)
 {
 	IvfSearch *search = ivf_search_create(store);
-	IvfMeta meta;
 
 	ivf_search_start(search, &(IvfQuery){vector, METRIC_L2});
+	ivf_descend(search, 0, 1);
+	ivf_product_place_row(search);
+	*meta = search->meta;
+	return search->nlists > 0 ? search->lists[0] : (ListRef){0};
+}
+
+/* Like find_nearest_leaf(), for the leaf whose range has an entry. */
+static ListRef
+find_leaf_by_key(IvfStore *store, const IvfEntries *entry, IvfMeta *meta)
+{
+	uint8 bound[IVF_MAX_BOUND_SIZE];
+
+	ivf_make_bound(entry->format, ivf_entry_key(entry, 0), entry->data, bound);
+	return ivf_route(store, bound, 0, meta, NULL).ref;
+}
+
+/* Finds the leaf for an entry and locks it. Its block is 0 if the tree is empty. */
+static ListRef
+lock_leaf(IvfStore *store, const IvfEntries *entry)
+{
 	for (;;)
 	{
-		ivf_descend(search, 0, 1);
-		ivf_product_place_row(search);
-		if (search->meta.root.block == 0)
+		IvfMeta before;
+		IvfMeta meta;
+		ListRef leaf = ivf_is_ordered(store->ivf)
+						   ? find_leaf_by_key(store, entry, &before)
+						   : find_nearest_leaf(store, entry->vectors, &before);
+
+		if (before.root.block == 0)
 			return (ListRef){0};
-		if (search->nlists == 0 || search->lists[0].block == 0)
-			page_corrupted(store->reader.rel, search->meta.root.block,
+		if (leaf.block == 0)
+			page_corrupted(store->reader.rel, before.root.block,
 						   "The descent from this root reaches no leaf.");
-		locks_acquire_leaf(store->reader.rel, search->lists[0].block);
+		locks_acquire_leaf(store->reader.rel, leaf.block);
 		/* a leaf that has been replaced looks as before, until its segment is erased */
 		ivf_read_meta(store, &meta);
-		if (meta.nreplaced == search->meta.nreplaced)
-			return search->lists[0];
-		locks_release_leaf(store->reader.rel, search->lists[0].block);
+		if (meta.nreplaced == before.nreplaced)
+			return leaf;
+		locks_release_leaf(store->reader.rel, leaf.block);
 	}
 }
 
@@ -150,9 +184,8 @@ insert_vector(Relation index, IndexState *state, const IndexRow *row, int positi
 
 	ivf_store_init(&store, index, state);
 	entry = ivf_entries_create(&store, 0, row->columns);
-	ivf_entries_add_row(entry, (RowTarget){row->tid, (uint16) position},
-						element_get(&row->vectors, position), row->included);
-	while ((leaf = lock_nearest_leaf(&store, entry->vectors)).block == 0)
+	ivf_entries_add_row(entry, row, position);
+	while ((leaf = lock_leaf(&store, entry)).block == 0)
 		if (insert_first(&store, entry))
 			return;
 	counts = insert_in_leaf(&store, entry, leaf);
@@ -167,7 +200,7 @@ ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row
 		AllocSetContextCreate(CurrentMemoryContext, "ivfflat entry", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 
-	for (int position = 0; position < row->vectors.n; position++)
+	for (int position = 0; position < Max(row->vectors.n, 1); position++)
 	{
 		insert_vector(index, state, row, position);
 		MemoryContextReset(cxt);

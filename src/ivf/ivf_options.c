@@ -54,6 +54,10 @@ ivf_choose_params(const IndexOptions *options, const ElementType *type, bool is_
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("ivfflat does not support this distance for type %s", type->type_name),
 				 errhint("Use an %s index.", this_library->methods[KIND_GRAPH])));
+	if (type->is_array && params->nkeys > 0)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("an index on arrays of vectors cannot have key columns"),
+						errhint("Put the columns into INCLUDE instead.")));
 	options_check_type(options, type);
 	if (options->bits != OPTION_NOT_GIVEN)
 		params->spec.bits = options->bits;

@@ -25,8 +25,9 @@ typedef struct IvfSettings
 {
 	int probes;
 	int max_probes;
-	int lists;      /* the option, which is the unit of the two above */
-	int min_leaves; /* that the recall which is asked for needs */
+	int lists;       /* the option, which is the unit of the two above */
+	int min_leaves;  /* that the recall which is asked for needs */
+	bool is_ordered; /* the index has key columns, so no setting limits the leaves */
 } IvfSettings;
 
 /* Returns the settings that only ivfflat has. */

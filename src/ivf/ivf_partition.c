@@ -39,7 +39,8 @@ ivf_entry_memory(const IvfIndex *ivf)
 
 	/* a split copies the vectors once, and the array may be 25 % larger than needed */
 	return 2.25 * ivf->dims * sizeof(float) + sizeof(EntrySource) + format->target_size +
-		   format->included_size + format->vector_size;
+		   format->included_size + format->vector_size +
+		   (ivf_is_ordered(ivf) ? ivf_encoded_size(format) + format->bound_size : 0);
 }
 
 uint32
@@ -53,7 +54,11 @@ void
 ivf_entries_add_partition(IvfEntries *entries, const IvfPartition *partition)
 {
 	for (uint32 c = 0; c < partition->k; c++)
-		if (partition->lists[c].block != 0)
+		if (partition->lists[c].block == 0)
+			continue;
+		else if (partition->ranges != NULL)
+			ivf_entries_add_child(entries, partition->lists[c], partition->ranges[c].bound);
+		else
 			ivf_entries_add_list(entries, partition->lists[c],
 								 partition->centroids + c * entries->store->ivf->dims);
 }
@@ -70,27 +75,11 @@ find_members(const uint32 *owners, uint32 n, uint32 c, uint32 *members)
 	return count;
 }
 
-/* Moves the numbers of requantized entries to the start of `members`. */
-static void
-put_requantized_first(const IvfEntries *entries, uint32 *members, uint32 n)
-{
-	for (uint32 i = 0, nrequantized = 0; i < n; i++)
-	{
-		uint32 member = members[i];
-
-		if (!ivf_entry_is_requantized(entries, member))
-			continue;
-		members[i] = members[nrequantized];
-		members[nrequantized++] = member;
-	}
-}
-
 /* Adds each entry to the list of its owner. */
 static void
 write_lists(IvfPartition *partition, const IvfEntries *entries, const uint32 *owners)
 {
 	uint32 *members = palloc(entries->n * sizeof(uint32));
-	EncodedEntry *encoded = palloc(ivf_encoded_size(entries->format));
 
 	for (uint32 c = 0; c < partition->k; c++)
 	{
@@ -99,15 +88,9 @@ write_lists(IvfPartition *partition, const IvfEntries *entries, const uint32 *ow
 							 entries->level > 0 ? IVF_SPARE_SLOTS : 0, partition->lists[c]};
 
 		CHECK_FOR_INTERRUPTS();
-		put_requantized_first(entries, members, n);
-		for (uint32 i = 0; i < n; i++)
-		{
-			ivf_entry_encode(entries, members[i], writer.centroid, encoded);
-			ivf_list_add(&writer, encoded);
-		}
+		ivf_list_add_members(&writer, members, n);
 		partition->lists[c] = writer.list;
 	}
-	pfree(encoded);
 	pfree(members);
 }
 
@@ -517,7 +500,9 @@ ivf_write_root(IvfEntries *entries)
 	while (entries->n > 1)
 	{
 		IvfPartition partition =
-			ivf_partition(entries, entries->n, NULL, 0, IVF_ANY_NUMBER, INFINITY);
+			ivf_is_ordered(entries->store->ivf)
+				? ivf_ranges_divide(entries, entries->n, IVF_ANY_NUMBER, &(ListRange){0})
+				: ivf_partition(entries, entries->n, NULL, 0, IVF_ANY_NUMBER, INFINITY);
 		IvfEntries *above = ivf_entries_create(entries->store, entries->level + 1, NULL);
 
 		if (entries->level > IVF_MAX_LEVEL)

@@ -25,11 +25,20 @@
 /* For ivf_partition(): no limit for the number of lists. */
 #define IVF_ANY_NUMBER (PG_UINT32_MAX / 8)
 
+/* A list of an index with key columns. All zeros describe the first list of a new tree. */
+typedef struct ListRange
+{
+	uint8 bound[IVF_MAX_BOUND_SIZE]; /* the start of its range */
+	const float *centroid;           /* NULL for an inner list */
+	uint32 centroid_id;
+} ListRange;
+
 /* New lists. */
 typedef struct IvfPartition
 {
 	uint32 k;
 	float *centroids;
+	ListRange *ranges;   /* with key columns; then only `k` and `lists` are set besides it */
 	ListRef *lists;      /* block 0: the list has no entries, and does not exist */
 	double *room;        /* number of entries that each list can get until it is full */
 	uint32 nclusters;    /* lists that k-means has found; those after them are origin leaves */
@@ -81,5 +90,30 @@ extern void ivf_partition_add(IvfPartition *partition, const IvfEntries *entries
 
 /* Writes as many levels above the entries of lists as needed, and returns the root. Frees them. */
 extern ListRef ivf_write_root(IvfEntries *entries);
+
+/* ivf_ranges.c: the same for an index with key columns */
+
+/*
+ * Like ivf_partition(), but divides the entries by their keys. `whole` has the start of their
+ * range, and the centroid that the new lists keep unless another one is much better.
+ */
+extern IvfPartition ivf_ranges_divide(const IvfEntries *entries, double total, uint32 most,
+									  const ListRange *whole);
+
+/* Adds each entry to the list of a partition in whose range it is. */
+extern void ivf_ranges_add(IvfPartition *partition, const IvfEntries *entries);
+
+/* Returns true if a leaf with all of these entries would keep this centroid. */
+extern bool ivf_ranges_keep_centroid(const IvfEntries *entries, const float *centroid);
+
+/*
+ * Sets `mean` to that of n transformed vectors. Returns false if it is unfit as a centroid, because
+ * they are few, or because it is a copy of one of them.
+ */
+extern bool ivf_ranges_mean(const IvfIndex *ivf, const float *const *vectors, uint32 n,
+							float *mean);
+
+/* Clears those parts of a row's bound that are not needed to tell it from the bound before it. */
+extern void ivf_ranges_shorten(const IvfIndex *ivf, const uint8 *before, uint8 *bound);
 
 #endif /* HNSWC_IVF_PARTITION_H */

@@ -42,7 +42,7 @@ compare_tids(const void *a, const void *b)
 }
 
 void
-ivf_renew_entries(Relation heap, IvfEntries *entries)
+ivf_renew_entries(Relation heap, IvfEntries *entries, const float *centroid)
 {
 	IvfStore *store = entries->store;
 	VectorReader *table =
@@ -51,7 +51,7 @@ ivf_renew_entries(Relation heap, IvfEntries *entries)
 	uint32 n = 0;
 
 	for (uint32 i = 0; i < entries->n; i++)
-		if (ivf_entry_is_requantized(entries, i) && !entries->sources[i].is_killed)
+		if (ivf_entry_is_requantized(entries, i, centroid) && !entries->sources[i].is_killed)
 			wanted[n++] = (WantedRow){ivf_entry_row(entries, i), i};
 	qsort(wanted, n, sizeof(WantedRow), compare_tids);
 	for (uint32 i = 0, ahead = 0; i < n; i++)

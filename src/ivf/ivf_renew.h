@@ -15,9 +15,10 @@
 extern bool ivf_can_renew(Relation index);
 
 /*
- * Gives the requantized entries of rows their exact vectors. Entries of dead rows stay as they are.
- * Sleeps as the cost settings of VACUUM demand. Needs ivf_can_renew().
+ * Gives exact vectors to the entries of rows that would be requantized in a list with this
+ * centroid, or with a new one if it is NULL. Entries of dead rows stay as they are. Sleeps as the
+ * cost settings of VACUUM demand. Needs ivf_can_renew().
  */
-extern void ivf_renew_entries(Relation heap, IvfEntries *entries);
+extern void ivf_renew_entries(Relation heap, IvfEntries *entries, const float *centroid);
 
 #endif /* HNSWC_IVF_RENEW_H */

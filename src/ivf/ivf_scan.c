@@ -10,6 +10,8 @@
  * If a list is replaced during a step, the step descends again and reads the leaves that it has not
  * read. These include the successors. A row that is found twice is recognized by its TID.
  *
+ * With key columns, each step reads all leaves that may have the wanted keys.
+ *
  * Locks: none between two calls.
  */
 #include "postgres.h"
@@ -61,6 +63,12 @@
  */
 #define FILTER_EXPONENT 0.4
 
+/* With key columns, only the error bounds limit the recall. */
+#define ORDERED_DEVIATIONS 2.0
+
+/* With key columns: cost of each row in the range of a step. */
+#define COST_OF_ORDERED_ROW 0.04
+
 /* Cost of a leaf of average length. */
 #define COST_OF_FULL_LEAF (COST_OF_LEAF + IVF_LIST_ROWS * COST_OF_SCANNED_CODE)
 
@@ -90,11 +98,13 @@ typedef struct IvfSource
 	CandidateSource source; /* first: CandidateSource is cast to IvfSource */
 	IvfStore store;
 	IvfSearch *search;
-	float *vector;   /* the query, transformed */
-	seen_hash *seen; /* rows that have been added to the results */
-	VisitedSet read; /* ids of the leaves that this step has read */
-	double nleaves;  /* number of leaves that the last step was to read */
-	bool complete;   /* the last step has added all rows of all leaves that the scan may read */
+	float *vector;       /* the query, transformed */
+	seen_hash *seen;     /* rows that have been added to the results */
+	VisitedSet read;     /* ids of the leaves that this step has read */
+	double nleaves;      /* number of leaves that the last step was to read */
+	bool complete;       /* the last step has added all rows of all leaves that the scan may read */
+	WantedKeys keys;     /* keys.set is NULL without key columns */
+	WantedLeaves *range; /* the leaves for these keys, or NULL */
 } IvfSource;
 
 static double
@@ -128,7 +138,7 @@ ivf_leaves_in_use(Relation index)
 	kind_of(index)->settings(index, state_estimate_rows(state), &settings);
 	if (settings.beam_width > 0)
 		return Max(settings.beam_width, ivf_own_settings(&settings)->min_leaves);
-	if (state->params.is_array)
+	if (state->params.is_array || state->params.nkeys > 0)
 		return 0;
 	ivf_store_init(&store, index, state);
 	ivf_read_meta(&store, &meta);
@@ -197,20 +207,82 @@ more_leaves(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim)
 	return needed > 1.25 * ivf->nleaves ? Min(needed, 4 * ivf->nleaves) : ivf->nleaves;
 }
 
-/* Scans the ivf->nleaves nearest leaves, except those that the step has read. */
+/* Scans those of n leaves that the step has not read. Overwrites `lists`. */
+static void
+scan_unread(IvfSource *ivf, ListRef *lists, int n)
+{
+	int nunread = 0;
+
+	for (int i = 0; i < n; i++)
+		if (visited_add(&ivf->read, lists[i].id))
+			lists[nunread++] = lists[i];
+	ivf_level_scan(ivf->search, &ivf->search->leaves, lists, nunread);
+}
+
+/*
+ * Scans some of the leaves in ivf->range, and tests the keys of their rows unless they are whole.
+ */
+static void
+scan_in_range(IvfSource *ivf, const ListRef *leaves, int n, bool are_whole)
+{
+	IvfSearch *search = ivf->search;
+
+	search->query.keys = are_whole ? (WantedKeys){0} : ivf->keys;
+	ivf_search_set_lists(search, leaves, n);
+	scan_unread(ivf, search->lists, n);
+}
+
+/* Finds the leaves for ivf->keys, at first or after one of them has been replaced. */
+static void
+find_range(IvfSource *ivf, const VectorScan *so)
+{
+	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
+
+	ivf->range = ivf_route_leaves(&ivf->store, ivf->keys);
+	ivf->search->has_all = true;
+	MemoryContextSwitchTo(old);
+}
+
+/* Updates ivf->range if the search has found that a leaf was replaced. */
+static void
+follow_replacements(IvfSource *ivf, const VectorScan *so)
+{
+	WantedLeaves *old = ivf->range;
+
+	if (old == NULL || !ivf->search->changed)
+		return;
+	find_range(ivf, so);
+	for (int i = 0;
+		 i < old->whole.n + old->mixed.n && ivf->range->meta.nreplaced == old->meta.nreplaced; i++)
+	{
+		ListRef leaf = i < old->whole.n ? old->whole.refs[i] : old->mixed.refs[i - old->whole.n];
+
+		if (list_member_int(ivf->search->replaced, (int) leaf.id))
+			ivf_raise_wrong_id(&ivf->store, leaf);
+	}
+	pfree(old->whole.refs);
+	pfree(old->mixed.refs);
+	pfree(old);
+}
+
+/*
+ * Scans the ivf->nleaves nearest leaves, or all in the range, except those that the step has read.
+ */
 static void
 scan_leaves(IvfSource *ivf)
 {
 	IvfSearch *search = ivf->search;
-	int n = 0;
 
+	if (ivf->range != NULL)
+	{
+		scan_in_range(ivf, ivf->range->whole.refs, ivf->range->whole.n, true);
+		scan_in_range(ivf, ivf->range->mixed.refs, ivf->range->mixed.n, false);
+		return;
+	}
 	ivf_descend(search, 0, ivf->nleaves < search->meta.nleaves ? ivf->nleaves : INFINITY);
 	if (search->query.metric == METRIC_IP && !search->has_all)
 		ivf_product_add_leaves(search);
-	for (int i = 0; i < search->nlists; i++)
-		if (visited_add(&ivf->read, search->lists[i].id))
-			search->lists[n++] = search->lists[i];
-	ivf_level_scan(search, &search->leaves, search->lists, n);
+	scan_unread(ivf, search->lists, search->nlists);
 }
 
 /* Adds a row that a search has found to the results. `dist` is that of its vector in the index. */
@@ -268,7 +340,10 @@ add_results(IvfSource *ivf, VectorScan *so)
 			seen->slot = hits[i].slot;
 			seen->segment = hits[i].segment;
 			seen->size_class = hits[i].size_class;
-			if (!found)
+			if (!found && ivf->keys.kind != IVF_ROW_VECTOR)
+				rows_add_vectorless(so, (RowPlace){NODE_NONE}, &tids[i],
+									ivf->keys.kind == IVF_ROW_NULL);
+			else if (!found)
 				add_result(ivf, so, &hits[i], &tids[i], distances[i]);
 		}
 	}
@@ -280,6 +355,8 @@ deviations_for(const IvfSource *ivf)
 	double nleaves = ivf->search->meta.nleaves;
 	double octaves = log2(ivf->nleaves / automatic_leaves(nleaves));
 
+	if (ivf->range != NULL)
+		return ORDERED_DEVIATIONS;
 	if (ivf->nleaves >= nleaves)
 		return MAX_DEVIATIONS;
 	return (float) Min(Max(DEVIATIONS + DEVIATIONS_PER_OCTAVE * octaves, MIN_DEVIATIONS),
@@ -315,6 +392,23 @@ search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
 	return true;
 }
 
+/* Finds the leaves for the scan's conditions, and estimates their rows. */
+static void
+start_range(IvfSource *ivf, VectorScan *so)
+{
+	const WantedLeaves *range;
+
+	ivf->keys.set =
+		key_set_create(&ivf->store.ivf->keys, so->desc->keyData, so->desc->numberOfKeys);
+	find_range(ivf, so);
+	range = ivf->range;
+	ivf->search->meta = range->meta;
+	so->rechecks_keys = key_set_is_lossy(ivf->keys.set);
+	so->is_empty = range->whole.n + range->mixed.n == 0;
+	so->nrows =
+		Max(so->nrows * (range->whole.n + range->mixed.n / 2.0) / Max(range->meta.nleaves, 1), 1);
+}
+
 /* Prepares the search for the scan's query. */
 static void
 start_search(VectorScan *so)
@@ -333,8 +427,13 @@ start_search(VectorScan *so)
 		memset(ivf->vector, 0, ivf->store.ivf->dims * sizeof(float));
 	query.skips_killed = scan_skips_killed(so);
 	ivf_search_start(ivf->search, &query);
-	ivf_read_meta(&ivf->store, &ivf->search->meta);
 	ivf->seen = NULL;
+	ivf->keys = (WantedKeys){IVF_ROW_VECTOR};
+	ivf->range = NULL;
+	if (ivf_is_ordered(ivf->store.ivf))
+		start_range(ivf, so);
+	else
+		ivf_read_meta(&ivf->store, &ivf->search->meta);
 }
 
 static bool
@@ -361,12 +460,15 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 	}
 	most = ivf_max_leaves(&so->settings, ivf->search->meta.nleaves, ivf->nleaves);
 	ivf->nleaves = ceil(Min(Max(leaves_for(ivf, so, &aim, 1), least), most));
+	if (ivf->range != NULL)
+		ivf->nleaves = ivf->range->whole.n + ivf->range->mixed.n;
 	visited_reset(&ivf->read, (uint32) Min(ivf->nleaves, ivf->search->meta.nleaves));
 	ivf->complete = true;
 	do
 	{
 		ivf->search->changed = false;
 		found = search_leaves(ivf, so, &aim, most);
+		follow_replacements(ivf, so);
 	} while (found && ivf->search->changed);
 	ivf->complete &= ivf->search->has_all || ivf->nleaves >= most;
 
@@ -375,6 +477,44 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 	so->counters.extent = (int) ivf->read.count;
 	so->counters.entries = ivf->search->nestimates;
 	return found;
+}
+
+/* Adds the rows of the kind ivf->keys.kind, which have no vector. Reads one leaf at a time. */
+static void
+add_kind_of_rows(IvfSource *ivf, VectorScan *so)
+{
+	IvfSearch *search = ivf->search;
+
+	find_range(ivf, so);
+	visited_reset(&ivf->read, ivf->range->whole.n + ivf->range->mixed.n);
+	do
+	{
+		const WantedLeaves *range = ivf->range;
+
+		search->changed = false;
+		for (int i = 0; i < range->whole.n + range->mixed.n; i++)
+		{
+			bool is_whole = i < range->whole.n;
+
+			ivf_level_begin_within(&search->leaves, 0, INFINITY);
+			scan_in_range(ivf,
+						  is_whole ? &range->whole.refs[i] : &range->mixed.refs[i - range->whole.n],
+						  1, is_whole);
+			add_results(ivf, so);
+		}
+		follow_replacements(ivf, so);
+	} while (search->changed);
+}
+
+static void
+ivf_add_vectorless(VectorScan *so)
+{
+	IvfSource *ivf = (IvfSource *) so->search;
+
+	ivf->seen = seen_create(so->scan_cxt, EXPECTED_LIMIT, NULL);
+	for (ivf->keys.kind = IVF_ROW_ZERO; ivf->keys.kind <= IVF_ROW_NULL; ivf->keys.kind++)
+		if (!(so->state->flags & (ivf->keys.kind == IVF_ROW_ZERO ? META_NO_ZERO : META_NO_NULL)))
+			add_kind_of_rows(ivf, so);
 }
 
 static void
@@ -394,6 +534,8 @@ step_cost(const ScanSettings *settings, double rows, double wanted, double selec
 	double nleaves = Max(rows / IVF_LIST_ROWS, 1);
 	double more = leaves_factor(wanted, selectivity);
 
+	if (ivf_own_settings(settings)->is_ordered)
+		return COST_OF_LEAF + rows * COST_OF_ORDERED_ROW;
 	return Min(first_leaves(settings, nleaves) * more, nleaves) * COST_OF_FULL_LEAF;
 }
 
@@ -453,6 +595,7 @@ const ScanMethods ivf_scan_methods = {
 	.start = ivf_start,
 	.add_all = scan_add_tid_set,
 	.cost_of_all = scan_cost_of_tid_set,
+	.add_vectorless = ivf_add_vectorless,
 	.planned_cost = ivf_planned_cost,
 	.rejected_cost = COST_OF_SCANNED_CODE,
 	.needs_estimates = true,

@@ -5,7 +5,7 @@
  * further bits of all hits are requested together, from memory or disk, and the hits are refined.
  * The first batches are small, so that the threshold is tight before most lists are scanned. That
  * saves 21 % of the time for minilm-384. The segments of a list are scanned one after the other,
- * with the same lookup tables.
+ * with the same lookup tables. With key columns, so are consecutive leaves with the same centroid.
  *
  * Locks: the share lock of one page at a time, while it is copied or, during recovery, scanned.
  */
@@ -59,6 +59,7 @@ typedef struct ListQuery
 {
 	FastScanQuery query;
 	float rounding; /* maximum error of its distances that is caused by float32 */
+	bool can_refine;
 } ListQuery;
 
 /* A segment of the batch. */
@@ -75,7 +76,12 @@ struct IvfBatch
 {
 	BatchSegment *segments[MAX_BATCH]; /* by rank */
 	BatchSegment opened[MAX_BATCH];
-	ListQuery queries[MAX_BATCH];
+	ListQuery queries[MAX_BATCH + 1];
+	/* the query whose tables are in `scratch`, if other leaves may use it; otherwise NULL */
+	ListQuery *shared;
+	uint32 shared_id;     /* its centroid_id */
+	ListQuery *inherited; /* `shared` when the batch began */
+	int nqueries;         /* that the batch uses */
 	int n;
 	SegmentTask *tasks;
 	int ntasks;
@@ -120,7 +126,7 @@ ivf_search_create(IvfStore *store)
 	search->cxt = CurrentMemoryContext;
 	batch->centroid = cacheline_alloc(ivf->dims * sizeof(float));
 	batch->copy = cacheline_alloc(ivf_part_size(ivf));
-	batch->scratch = cacheline_alloc(fastscan_scratch_size(&ivf->inner.quantizer));
+	batch->scratch = cacheline_alloc(fastscan_scratch_size(&ivf->leaves.quantizer));
 	return search;
 }
 
@@ -202,11 +208,14 @@ fetch_first(IvfSearch *search, const BatchSegment *item, uint32 requested)
 {
 	const Segment *segment = &item->segment;
 	uint32 size = item->nblocks * BLOCK_ROWS * segment->format->included_size;
+	uint32 keys = segment->layout->capacity * segment->format->key_size;
 	uint32 end = segment->layout->blocks + item->nblocks * segment->format->quantizer.block_size;
 
 	reader_note_run(&search->store->reader, segment->ref.block, pages_for(end, PAGE_STREAM_SIZE));
 	if (end > requested)
 		ivf_segment_fetch(search->store, segment->ref.block, requested, end - requested, 0);
+	if (search->query.keys.set != NULL)
+		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->keys, keys, keys);
 	if (has_quals(search, segment))
 		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->included, size, size);
 	size = Min(item->nblocks * BLOCK_ROWS, segment->layout->capacity) * sizeof(ItemPointerData);
@@ -244,6 +253,36 @@ open_task(IvfSearch *search, IvfLevelSearch *level_search, SegmentTask task)
 	for (at = search->batch->n++; at > 0 && sorted[at - 1]->rank > item->rank; at--)
 		sorted[at] = sorted[at - 1];
 	sorted[at] = item;
+}
+
+/* Clears the bits of the copied header whose rows have other keys than the wanted ones. */
+static void
+apply_keys(IvfSearch *search, PageView *view, BatchSegment *item)
+{
+	Segment *segment = &item->segment;
+	uint32 size = segment->format->key_size;
+	uint8 copy[BLOCK_ROWS * IVF_MAX_KEY_SIZE + sizeof(uint64)];
+
+	StaticAssertStmt(STREAM_TAIL_SIZE >= sizeof(uint64), "key_set_filter() stays within a page");
+	for (uint32 b = 0; b < item->nblocks; b++)
+	{
+		int n = (int) Min(segment->layout->capacity - b * BLOCK_ROWS, BLOCK_ROWS);
+		uint32 passing;
+
+		do
+		{
+			const uint8 *keys =
+				ivf_segment_view(search->store, view, segment->ref.block,
+								 segment->layout->keys + b * BLOCK_ROWS * size, n * size, copy);
+
+			passing = 0;
+			for (int row = n - 1; row >= 0; row--)
+				passing = 2 * passing + (keys[row * size] == search->query.keys.kind);
+			passing = key_set_filter(search->query.keys.set, keys + 1, size, n,
+									 passing & segment->header.live[b]);
+		} while (!view_is_valid(&search->store->reader, view));
+		segment->header.live[b] = passing;
+	}
 }
 
 /* Clears the bits of the copied header whose rows fail the quals. */
@@ -294,7 +333,7 @@ apply_inline_filter(IvfSearch *search, BatchSegment *item)
 	}
 }
 
-/* Prepares the query for the centroid of a segment. */
+/* Prepares item->list for the centroid of a segment. */
 static void
 prepare_query(IvfSearch *search, PageView *view, const IvfLevelSearch *level_search,
 			  BatchSegment *item)
@@ -318,7 +357,31 @@ prepare_query(IvfSearch *search, PageView *view, const IvfLevelSearch *level_sea
 								   ? error * (2 * query->weight + error)
 								   : 4 * ROUNDING * (float) distance_length(data, quantizer->dims);
 	} while (!view_is_valid(&search->store->reader, view));
-	query->block.threshold = level_search->threshold + item->list->rounding;
+	item->list->can_refine = false;
+}
+
+/* Returns the query for a list that begins with this segment. Prepares it unless it is shared. */
+static ListQuery *
+query_for(IvfSearch *search, PageView *view, const IvfLevelSearch *level_search, BatchSegment *item)
+{
+	IvfBatch *batch = search->batch;
+
+	if (batch->shared != NULL && batch->shared_id == item->segment.header.centroid_id)
+		return batch->shared;
+	/* the shared query of an earlier batch may be in use */
+	batch->nqueries += &batch->queries[batch->nqueries] == batch->inherited;
+	item->list = &batch->queries[batch->nqueries++];
+	prepare_query(search, view, level_search, item);
+	batch->shared = NULL;
+	if (ivf_is_ordered(search->store->ivf))
+	{
+		/* a centroid that was being erased must not spoil the estimates of other leaves */
+		view_close(&search->store->reader, view);
+		if (ivf_segment_is_valid(search->store, item->segment.ref, NULL))
+			batch->shared = item->list;
+		batch->shared_id = item->segment.header.centroid_id;
+	}
+	return item->list;
 }
 
 /* Returns this number of standard deviations of an estimate from the code in a slot. */
@@ -400,7 +463,7 @@ scan_list(IvfSearch *search, PageView *view, IvfLevelSearch *level_search, int f
 {
 	IvfBatch *batch = search->batch;
 	const FastScanQuantizer *quantizer = &batch->segments[first]->segment.format->quantizer;
-	ListQuery *list = &batch->queries[first];
+	ListQuery *list = NULL;
 	int before = level_search->nhits;
 	uint32 npassing = 0;
 	int end = first;
@@ -412,16 +475,18 @@ scan_list(IvfSearch *search, PageView *view, IvfLevelSearch *level_search, int f
 
 		if (n == 0)
 			continue;
+		if (list == NULL)
+			list = query_for(search, view, level_search, item);
 		item->list = list;
-		if (npassing == 0)
-			prepare_query(search, view, level_search, item);
+		list->query.block.threshold = level_search->threshold + list->rounding;
 		npassing += n;
 		scan_segment(search, view, level_search, item);
 	}
 	level_search->npassing += npassing;
 	search->nestimates += npassing;
-	if (level_search->nhits == before || quantizer->further_size == 0)
+	if (level_search->nhits == before || quantizer->further_size == 0 || list->can_refine)
 		return end;
+	list->can_refine = true;
 	if (list->query.levels == NULL)
 		list->query.levels = MemoryContextAlloc(search->cxt, quantizer->dims + DISTANCE_PADDING);
 	fastscan_prepare_refine(quantizer, &list->query, batch->scratch);
@@ -575,6 +640,10 @@ scan_batch(IvfSearch *search, IvfLevelSearch *level_search)
 	for (int s = 0; s < batch->n && search->query.inline_filter != NULL && level_search->level == 0;
 		 s++)
 		apply_inline_filter(search, batch->segments[s]);
+	for (int s = 0; s < batch->n && search->query.keys.set != NULL; s++)
+		apply_keys(search, &view, batch->segments[s]);
+	batch->inherited = batch->shared;
+	batch->nqueries = 0;
 	for (int s = 0; s < batch->n; s++)
 		if (has_quals(search, &batch->segments[s]->segment))
 			apply_quals(search, &view, batch->segments[s]);
@@ -591,6 +660,7 @@ ivf_level_scan(IvfSearch *search, IvfLevelSearch *level_search, const ListRef *l
 	IvfBatch *batch = search->batch;
 
 	batch->ntasks = 0;
+	batch->shared = NULL;
 	for (int i = 0; i < n; i++)
 		add_task(search, (SegmentTask){lists[i], level_search->nlists++, 1});
 	/* the tasks from n on are the further segments of lists */

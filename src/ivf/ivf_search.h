@@ -12,7 +12,7 @@
 
 #include "scan/tidset.h"
 #include "scan/visited.h"
-#include "ivf/ivf_segment.h"
+#include "ivf/ivf_route.h"
 #include "query/included_quals.h"
 
 /*
@@ -48,6 +48,7 @@ typedef struct IvfQuery
 	double unit;                 /* result of ivf_transform_query() */
 	bool skips_killed;           /* rows that are marked as killed are not wanted */
 	const TidSet *inline_filter; /* only these rows are wanted; NULL: all */
+	WantedKeys keys;             /* keys.set is NULL if the keys of rows need no test */
 } IvfQuery;
 
 typedef struct IvfBatch IvfBatch;

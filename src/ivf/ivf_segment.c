@@ -87,6 +87,20 @@ ivf_read_rows(IvfStore *store, const Segment *segment, RowTarget *rows)
 }
 
 bool
+ivf_read_keys(IvfStore *store, const Segment *segment, uint8 *keys, void *targets)
+{
+	const SegmentLayout *layout = segment->layout;
+	SegmentHeader now;
+
+	ivf_segment_read(store, segment->ref.block, layout->keys,
+					 layout->capacity * segment->format->key_size, keys, READ_LOCKED);
+	ivf_segment_read(store, segment->ref.block, layout->targets,
+					 layout->capacity * segment->format->target_size, targets, READ_LOCKED);
+	ivf_segment_read(store, segment->ref.block, 0, sizeof(now), &now, READ_LOCKED);
+	return memcmp(&now, &segment->header, offsetof(SegmentHeader, killed)) == 0;
+}
+
+bool
 ivf_segment_is_valid(IvfStore *store, ListRef ref, uint32 *stamp)
 {
 	SegmentHeader header;

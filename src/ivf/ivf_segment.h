@@ -123,6 +123,12 @@ ivf_check_tid(IvfStore *store, BlockNumber block, const ItemPointerData *tid)
 /* Copies the targets of all slots of a leaf's segment, under the share locks of their pages. */
 extern void ivf_read_rows(IvfStore *store, const Segment *segment, RowTarget *rows);
 
+/*
+ * Copies the keys of all slots of a segment, and their targets, as they were when it was opened.
+ * Returns false if its entries have changed since then.
+ */
+extern bool ivf_read_keys(IvfStore *store, const Segment *segment, uint8 *keys, void *targets);
+
 /* Copies the centroid of a segment to ivf->dims floats. */
 extern void ivf_read_centroid(IvfStore *store, BlockNumber block, float *centroid);
 
@@ -248,9 +254,9 @@ extern Buffer ivf_lock_meta(IvfStore *store, IvfMeta **meta);
 extern uint32 ivf_new_id(IvfStore *store);
 
 /*
- * Allocates an empty segment for the list and the level of `header`, and opens it. It has about
- * `nslots` slots; an inner list has at least `nslots`. The caller writes its centroid before its
- * first entry.
+ * Allocates an empty segment for the list, the level and the centroid_id of `header`, and opens it.
+ * It has about `nslots` slots; an inner list has at least `nslots`. The caller writes its centroid
+ * before its first entry.
  *
  * If `after` is not 0, the segment becomes the successor of that one, and the caller holds the lock
  * of the leaf. Otherwise its successor is header->next, it is pending, and the caller holds the

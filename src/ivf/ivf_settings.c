@@ -81,6 +81,15 @@ ivf_settings(Relation index, double rows, ScanSettings *settings)
 	const IvfOptions *options = (const IvfOptions *) options_of(index);
 	IvfSettings *own = palloc(sizeof(IvfSettings));
 
+	if (element_column(index) > 0)
+	{
+		*own = (IvfSettings){.is_ordered = true};
+		*settings = (ScanSettings){.iterative_scan = ITERATIVE_SCAN_STRICT,
+								   .max_scan_tuples = INT_MAX,
+								   .scan_mem_multiplier = 1.0,
+								   .own = own};
+		return;
+	}
 	*own = own_session;
 	own->lists = options->lists;
 	own->min_leaves = calibrated_leaves(index, rows);

@@ -10,6 +10,9 @@
  * list of their nearest centroid, as the reassignment of SPFresh does (Xu et al., SOSP 2023,
  * section 3.3).
  *
+ * With key columns, the entries are divided by their keys instead, and usually keep their codes
+ * (ivf_ranges.c). The only sibling that is ever included is the neighbor of a short list.
+ *
  * Locks: the maintenance lock, except while the table is read. VACUUM locks the old leaves only
  * after it has written the new ones, and adds the entries that have arrived meanwhile. No slot is
  * reused until then, because only VACUUM frees slots. Scans do not wait.
@@ -22,6 +25,7 @@
 #include "ivf/ivf.h"
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_product.h"
+#include "ivf/ivf_route.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
 #include "ivf/ivf_renew.h"
@@ -46,6 +50,12 @@
 /* A list is renewed if it has got this multiple of its entries since its centroid was computed. */
 #define TURNOVER 2
 
+/*
+ * With key columns, a list is rewritten if it has less than this fraction of the entries that it
+ * has got. Only rows in its range could reuse its slots, and these may never come.
+ */
+#define REMAINING_FRACTION (2.0 / 3)
+
 /* A leaf is renewed if more than this fraction of its codes is requantized, as after any split. */
 #define REQUANTIZED_FRACTION 0.25
 
@@ -56,9 +66,11 @@
 typedef struct OldList
 {
 	ListRef ref;
-	uint32 slot; /* in the parent */
-	float *centroid;
-	List *segments; /* of OldSegment */
+	uint32 slot;     /* in the parent */
+	float *centroid; /* NULL if it has none */
+	uint32 centroid_id;
+	uint8 bound[IVF_MAX_BOUND_SIZE]; /* with key columns: the start of its range */
+	List *segments;                  /* of OldSegment */
 } OldList;
 
 typedef struct OldSegment
@@ -83,8 +95,11 @@ typedef struct Replacement
 
 /* Returns true if a list needs a split, has lost half of its entries, or needs a renewal. */
 static bool
-has_changed(const ListCounts *counts, bool reads_table)
+has_changed(const IvfIndex *ivf, const ListCounts *counts, bool reads_table)
 {
+	if (ivf_is_ordered(ivf) &&
+		counts->nlive < REMAINING_FRACTION * (counts->nwritten + counts->ninserted))
+		return true;
 	return counts->nlive > IVF_SPLIT_ROWS || counts->split_tried > 0 ||
 		   (counts->nlive < SHORT_LIST &&
 			2 * counts->nlive < counts->nwritten + counts->ninserted) ||
@@ -93,18 +108,34 @@ has_changed(const ListCounts *counts, bool reads_table)
 }
 
 bool
-ivf_list_is_due(const ListCounts *counts, bool reads_table)
+ivf_list_is_due(const IvfIndex *ivf, const ListCounts *counts, bool reads_table)
 {
-	return has_changed(counts, reads_table) || counts->nlive < SHORT_LIST;
+	return has_changed(ivf, counts, reads_table) || counts->nlive < SHORT_LIST;
 }
 
 static void
 add_old_list(Replacement *change, ListRef list, uint32 slot)
 {
-	float *centroid = palloc(change->store->ivf->dims * sizeof(float));
+	IvfStore *store = change->store;
+	OldList *old = &change->old[change->nold++];
+	Segment first;
 
-	ivf_read_centroid(change->store, list.block, centroid);
-	change->old[change->nold++] = (OldList){list, slot, centroid};
+	*old = (OldList){list, slot};
+	if (ivf_is_ordered(store->ivf))
+	{
+		ivf_segment_open_locked(store, list, change->level, &first);
+		ivf_segment_read(store, list.block, first.layout->bound, first.format->bound_size,
+						 old->bound, READ_CHECKED);
+		if (change->level > 0)
+			return;
+		old->centroid_id = first.header.centroid_id;
+		/* entries keep their codes only if they were read with the same pointer */
+		if (old->centroid_id == change->old[0].centroid_id)
+			old->centroid = change->old[0].centroid;
+	}
+	if (old->centroid == NULL)
+		ivf_read_centroid(store, list.block,
+						  old->centroid = palloc(store->ivf->dims * sizeof(float)));
 }
 
 /* Returns a replacement that has one old list so far. */
@@ -126,14 +157,31 @@ begin_replacement(IvfStore *store, ListRef list, int level)
 }
 
 /*
- * Finds the parent of old[0] by its centroid, which stays the query of change->search. Returns
- * false if the list is not in the tree.
+ * Updates the slot and the bound of an old list, and sets *parent. Returns false if the list is not
+ * in the tree.
+ */
+static bool
+find_parent_by_key(Replacement *change, OldList *old, Segment *parent)
+{
+	IvfMeta meta;
+	RoutedList found = ivf_route(change->store, old->bound, change->level, &meta, parent);
+
+	old->slot = found.slot;
+	memcpy(old->bound, found.bound, sizeof(old->bound));
+	return found.ref.id == old->ref.id;
+}
+
+/*
+ * Finds the parent of old[0] by its bound, or by its centroid, which stays the query of
+ * change->search. Returns false if the list is not in the tree.
  */
 static bool
 find_parent(Replacement *change)
 {
 	IvfSearch *search = change->search;
 
+	if (ivf_is_ordered(change->store->ivf))
+		return find_parent_by_key(change, change->old, &change->parent);
 	ivf_search_start(search, &(IvfQuery){change->old[0].centroid, METRIC_L2});
 	for (double wanted = 1;; wanted *= 8)
 	{
@@ -185,28 +233,70 @@ add_siblings(Replacement *change, uint32 nentries, int most, bool only_short)
 	}
 }
 
+/* With key columns: adds the shorter neighbor of old[0], which has `nentries`, if both fit. */
+static void
+add_neighbor(Replacement *change, uint32 nentries)
+{
+	ListRef neighbors[2];
+	ListRef chosen = {0};
+	uint32 least = Min(change->fitting, 2 * IVF_SPLIT_ROWS) - nentries;
+	Segment parent;
+
+	if (change->parent.ref.block == 0)
+		return;
+	ivf_route_neighbors(change->store, &change->parent, change->old[0].slot, neighbors);
+	for (int i = 0; i < lengthof(neighbors); i++)
+	{
+		ListCounts counts;
+
+		if (neighbors[i].block != 0 && ivf_count_list(change->store, neighbors[i], &counts) &&
+			counts.nlive < least)
+		{
+			chosen = neighbors[i];
+			least = counts.nlive;
+		}
+	}
+	if (chosen.block == 0)
+		return;
+	add_old_list(change, chosen, 0);
+	if (!find_parent_by_key(change, &change->old[1], &parent) ||
+		parent.ref.id != change->parent.ref.id)
+		ivf_raise_wrong_id(change->store, chosen);
+}
+
+/*
+ * Updates the slot of an old list. Returns false if it is no child of the parent any more. Without
+ * key columns, change->search has all children.
+ */
+static bool
+find_sibling(Replacement *change, OldList *old)
+{
+	const IvfSearch *search = change->search;
+	Segment parent;
+
+	if (ivf_is_ordered(change->store->ivf))
+		return find_parent_by_key(change, old, &parent) && parent.ref.id == change->parent.ref.id;
+	for (int i = 0; i < search->nlists; i++)
+		if (search->lists[i].id == old->ref.id)
+		{
+			old->slot = search->inner.hits[i].slot;
+			return true;
+		}
+	return false;
+}
+
 /* Leaves out the old lists that are no children of the parent any more, and updates the slots. */
 static void
 keep_siblings(Replacement *change)
 {
-	IvfSearch *search = change->search;
-
-	if (change->nold > 1)
-		ivf_nearest_children(search, change->parent.ref, change->level, IVF_MAX_SLOTS);
+	if (change->nold > 1 && !ivf_is_ordered(change->store->ivf))
+		ivf_nearest_children(change->search, change->parent.ref, change->level, IVF_MAX_SLOTS);
 	for (OldList *old = change->old + change->nold - 1; old > change->old; old--)
-	{
-		int i = 0;
-
-		while (i < search->nlists && search->lists[i].id != old->ref.id)
-			i++;
-		if (i < search->nlists)
-			old->slot = search->inner.hits[i].slot;
-		else
+		if (!find_sibling(change, old))
 		{
 			ivf_entries_remove_list(change->batch, old->ref.id);
 			*old = change->old[--change->nold];
 		}
-	}
 }
 
 /* Returns the OldSegment that a list has for a block, or a new one. */
@@ -283,6 +373,47 @@ read_first_batch(Replacement *change)
 	read_batch(change, (change->nunread + change->fitting - 1) / change->fitting);
 }
 
+/*
+ * The first child of an inner list also has the keys below its bound. Lowers that bound in the
+ * batch, because the child may not be the first one of its new parent.
+ */
+static void
+extend_first_child(IvfEntries *batch, const OldList *old)
+{
+	uint8 *least = NULL;
+
+	for (uint32 i = 0; i < batch->n; i++)
+		if (batch->sources[i].list == old->ref.id &&
+			(least == NULL || memcmp(ivf_entry_key(batch, i), least, batch->format->key_size) < 0))
+			least = ivf_entry_key(batch, i);
+	if (least != NULL)
+		memcpy(least, old->bound, batch->format->key_size);
+}
+
+/* Returns the old list whose centroid the new lists inherit: the neighbor of a short list. */
+static const OldList *
+inherited_list(const Replacement *change)
+{
+	return &change->old[change->nold - 1];
+}
+
+/* Like partition_batch(), with key columns. */
+static IvfPartition
+divide_batch(const Replacement *change)
+{
+	const OldList *last = inherited_list(change);
+	ListRange whole = {.centroid = last->centroid, .centroid_id = last->centroid_id};
+	Size size = change->batch->format->bound_size;
+
+	memcpy(whole.bound,
+		   memcmp(last->bound, change->old->bound, size) < 0 ? last->bound : change->old->bound,
+		   size);
+	for (int i = 0; i < change->nold && change->level > 0; i++)
+		extend_first_child(change->batch, &change->old[i]);
+	return ivf_ranges_divide(change->batch, (double) change->batch->n + change->nunread,
+							 IVF_MAX_NEW_LISTS, &whole);
+}
+
 /* Creates the new lists from the batch. */
 static IvfPartition
 partition_batch(const Replacement *change)
@@ -303,13 +434,15 @@ partition_batch(const Replacement *change)
 static void
 write_remaining(Replacement *change, IvfPartition *partition)
 {
+	bool is_ordered = ivf_is_ordered(change->store->ivf);
+
 	read_headers(change);
 	do
 	{
 		if (change->batch->n > 0 && partition->k == 0)
-			*partition = partition_batch(change);
+			*partition = (is_ordered ? divide_batch : partition_batch)(change);
 		else if (change->batch->n > 0)
-			ivf_partition_add(partition, change->batch);
+			(is_ordered ? ivf_ranges_add : ivf_partition_add)(partition, change->batch);
 		read_batch(change, 1);
 	} while (change->batch->n > 0);
 }
@@ -465,7 +598,8 @@ find_parent_with_room(Replacement *change)
 		above = begin_replacement(change->store, parent->ref, change->level + 1);
 		if (!find_parent_with_room(&above))
 			ivf_raise_wrong_id(change->store, parent->ref);
-		add_siblings(&above, ivf_count_live(&parent->header), FULL_PARENT_SIBLINGS, false);
+		if (!ivf_is_ordered(change->store->ivf))
+			add_siblings(&above, ivf_count_live(&parent->header), FULL_PARENT_SIBLINGS, false);
 		read_first_batch(&above);
 		(void) finish_replacement(&above);
 	}
@@ -500,10 +634,13 @@ static bool
 read_exact_vectors(Replacement *change, Relation heap)
 {
 	Relation index = change->store->reader.rel;
+	const float *kept = inherited_list(change)->centroid;
 
+	if (!ivf_is_ordered(change->store->ivf) || !ivf_ranges_keep_centroid(change->batch, kept))
+		kept = NULL;
 	locks_release_maintenance(index);
 	Assert(!locks_holds_maintenance(index));
-	ivf_renew_entries(heap, change->batch);
+	ivf_renew_entries(heap, change->batch, kept);
 	locks_acquire_maintenance(index);
 	if (!find_parent_with_room(change))
 		return false;
@@ -530,14 +667,20 @@ replace_if_due(IvfStore *store, Relation heap, ListRef list)
 	int nnew = 0;
 
 	Assert(reader_is_maintainer(&store->reader));
-	if (!ivf_count_list(store, list, &counts) || !ivf_list_is_due(&counts, heap != NULL))
+	if (!ivf_count_list(store, list, &counts) ||
+		!ivf_list_is_due(store->ivf, &counts, heap != NULL))
 		return NIL;
-	needed = has_changed(&counts, heap != NULL);
+	needed = has_changed(store->ivf, &counts, heap != NULL);
 	change = begin_replacement(store, list, counts.level);
 	if (!find_parent_with_room(&change))
 		return NIL;
+	if (ivf_is_ordered(store->ivf))
+	{
+		if (counts.nlive < SHORT_LIST && counts.nlive > 0)
+			add_neighbor(&change, counts.nlive);
+	}
 	/* the codes of siblings would lose precision without their exact vectors */
-	if (needed && (heap != NULL || counts.level > 0 || ivf_has_exact_vectors(store->ivf)))
+	else if (needed && (heap != NULL || counts.level > 0 || ivf_has_exact_vectors(store->ivf)))
 		add_siblings(&change, counts.nlive, SIBLINGS, false);
 	else if (counts.nlive < SHORT_LIST && counts.nlive > 0)
 		add_siblings(&change, counts.nlive, SIBLINGS, true);
@@ -557,7 +700,7 @@ replace_if_due(IvfStore *store, Relation heap, ListRef list)
 		if (partition.lists[c].block == 0 || !ivf_count_list(store, partition.lists[c], &counts))
 			continue;
 		nnew++;
-		if (ivf_list_is_due(&counts, heap != NULL && is_sample))
+		if (ivf_list_is_due(store->ivf, &counts, heap != NULL && is_sample))
 			due = ivf_append_ref(due, partition.lists[c]);
 	}
 	if (change.parent.ref.block != 0)

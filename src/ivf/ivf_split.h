@@ -21,7 +21,7 @@ extern void ivf_split_if_long(IvfStore *store, ListRef leaf, const ListCounts *c
  * Returns true if VACUUM should replace a list, or if it is short and may be merged with others.
  * Requantized codes are a reason only if the table can be read.
  */
-extern bool ivf_list_is_due(const ListCounts *counts, bool reads_table);
+extern bool ivf_list_is_due(const IvfIndex *ivf, const ListCounts *counts, bool reads_table);
 
 /* Returns a List of ListRef with a copy of `ref` appended, in the current context. */
 extern List *ivf_append_ref(List *lists, ListRef ref);

@@ -133,6 +133,22 @@ typedef struct Cleanup
 	List *due;       /* of ListRef */
 } Cleanup;
 
+/* With key columns: returns the number of a leaf segment's rows that have a vector. */
+static uint32
+count_vectors(IvfStore *store, const Segment *segment)
+{
+	uint32 size = segment->format->key_size;
+	uint8 *keys = palloc(segment->layout->capacity * size);
+	uint32 count = 0;
+
+	ivf_segment_read(store, segment->ref.block, segment->layout->keys,
+					 segment->layout->capacity * size, keys, READ_CHECKED);
+	for (uint32 slot = 0; slot < segment->layout->capacity; slot++)
+		count += ivf_slot_is_live(&segment->header, slot) && keys[slot * size] == IVF_ROW_VECTOR;
+	pfree(keys);
+	return count;
+}
+
 /* Returns the number of a leaf segment's entries that are the first vector of their row. */
 static uint32
 count_rows(IvfStore *store, const Segment *segment)
@@ -140,6 +156,8 @@ count_rows(IvfStore *store, const Segment *segment)
 	RowTarget rows[IVF_MAX_SLOTS];
 	uint32 count = 0;
 
+	if (ivf_is_ordered(store->ivf))
+		return count_vectors(store, segment);
 	if (!store->ivf->params->is_array)
 		return ivf_count_live(&segment->header);
 	ivf_read_rows(store, segment, rows);
@@ -165,7 +183,7 @@ survey_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 	}
 	cleanup->nentries += counts.level == 0 ? counts.nlive : 0;
 	cleanup->npages += counts.npages;
-	if (ivf_list_is_due(&counts, cleanup->heap != NULL))
+	if (ivf_list_is_due(walk->store->ivf, &counts, cleanup->heap != NULL))
 		cleanup->due = ivf_append_ref(cleanup->due, first->ref);
 	return true;
 }

@@ -41,7 +41,8 @@ key_index_describe(IndexOptInfo *index)
 	 */
 	for (int i = 0; i < vector; i++)
 		if (index->opcintype[i] == BOOLOID)
-			index->opfamily[i] = BOOL_HASH_FAM_OID;
+			index->opfamily[i] =
+				handler_kind(index)->has_key_ranges ? BOOL_BTREE_FAM_OID : BOOL_HASH_FAM_OID;
 }
 
 /*
@@ -152,6 +153,8 @@ key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 		if (n > 0 && (values[clause->indexcol] == 0 || n < values[clause->indexcol]))
 			values[clause->indexcol] = n;
 	}
+	if (vector > 0 && handler_kind(index)->has_key_ranges)
+		return clauses != NIL && linitial_node(IndexClause, clauses)->indexcol == 0;
 	for (int column = 0; column < vector; column++)
 		keys *= values[column];
 	return keys > 0 && term_access_allows(root, index, clauses) ? keys : 0;

@@ -295,11 +295,20 @@ start_workers(Build *build, int nworkers, const BuildPlan *plan)
 	return false;
 }
 
+const BuildMethods *
+build_methods(Relation index)
+{
+	const IndexKind *kind = kind_of(index);
+
+	return element_column(index) > 0 && kind->build_with_keys != NULL ? kind->build_with_keys
+																	  : kind->build;
+}
+
 void
 build_index(Relation heap, Relation index, IndexInfo *info, IndexParams *params,
 			IndexBuildResult *result)
 {
-	Build build = {{heap, index, .is_leader = true}, params->kind->build, info};
+	Build build = {{heap, index, .is_leader = true}, build_methods(index), info};
 	IndexStatistics statistics = {0};
 	BuildPlan plan = {0};
 
@@ -360,7 +369,7 @@ hnsw_parallel_build_main(dsm_segment *seg, shm_toc *toc)
 	process->seg = seg;
 	process->nprocesses = shared->nprocesses;
 	process->shared = shm_toc_lookup(toc, KEY_KIND, false);
-	build.methods = kind_of(process->index)->build;
+	build.methods = build_methods(process->index);
 	build.info = BuildIndexInfo(process->index);
 	build.info->ii_Concurrent = shared->concurrent;
 

@@ -65,6 +65,9 @@ typedef struct BuildMethods
 
 /* build.c */
 
+/* Returns the steps that build an index. */
+extern const BuildMethods *build_methods(Relation index);
+
 /*
  * Builds an index with the given parameters in its empty file, and logs it. May start parallel
  * workers. Allocates in the current context.

@@ -5,6 +5,8 @@
 
 #include "index/column/key_set.h"
 #include "miscadmin.h"
+#include "port/pg_bitutils.h"
+#include "port/pg_bswap.h"
 #include "utils/array.h"
 #include "utils/lsyscache.h"
 
@@ -224,16 +226,98 @@ key_set_next(const KeySet *set, uint8 *key)
 	return increment(set, key, set->columns.size) && key_set_seek(set, key);
 }
 
+/* Returns the range of column i that has a key's value, or NULL. */
+static const ValueRange *
+range_with(const KeySet *set, int i, const uint8 *key)
+{
+	const OrderedColumn *column = &set->columns.columns[i];
+	const ValueRange *range = find_range(set, i, key);
+
+	return range != NULL && memcmp(key + column->offset, range->first, column->size) >= 0 ? range
+																						  : NULL;
+}
+
 bool
 key_set_has(const KeySet *set, const uint8 *key)
 {
 	for (int i = 0; i < set->columns.n; i++)
-	{
-		const OrderedColumn *column = &set->columns.columns[i];
-		const ValueRange *range = find_range(set, i, key);
+		if (range_with(set, i, key) == NULL)
+			return false;
+	return true;
+}
 
-		if (range == NULL || memcmp(key + column->offset, range->first, column->size) < 0)
+void
+key_set_last(const KeySet *set, uint8 *key)
+{
+	for (int i = 0; i < set->columns.n && !set->is_empty; i++)
+		memcpy(key + set->columns.columns[i].offset, set->lists[i].ranges[set->lists[i].n - 1].last,
+			   set->columns.columns[i].size);
+}
+
+/* Returns true if column i has no condition. Only then can it be both null and not null. */
+static bool
+is_free(const KeySet *set, int i)
+{
+	const RangeList *list = &set->lists[i];
+
+	return list->n == 1 && list->ranges->first[0] != list->ranges->last[0];
+}
+
+bool
+key_set_covers(const KeySet *set, const uint8 *first, const uint8 *last)
+{
+	for (int i = 0; i < set->columns.n; i++)
+	{
+		const ValueRange *range;
+
+		if (is_free(set, i))
+			continue;
+		/* between keys that differ in an earlier column, this one can have any value */
+		if (memcmp(first, last, set->columns.columns[i].offset) != 0 ||
+			(range = range_with(set, i, first)) == NULL || range != range_with(set, i, last))
 			return false;
 	}
 	return true;
+}
+
+/* Returns the first 8 bytes of a column's value, without the last `shift` bits, as a number. */
+static inline uint64
+first_word(const uint8 *column, int shift)
+{
+	uint64 word;
+
+	memcpy(&word, column + 1, sizeof(word));
+	return pg_ntoh64(word) >> shift;
+}
+
+uint32
+key_set_filter(const KeySet *set, const uint8 *keys, Size stride, int n, uint32 rows)
+{
+	Assert(!set->is_empty);
+	for (int i = 0; i < set->columns.n && rows != 0; i++)
+	{
+		const OrderedColumn *column = &set->columns.columns[i];
+		const RangeList *list = &set->lists[i];
+		int unused = (int) sizeof(uint64) + 1 - column->size; /* bytes of a word */
+		int shift = BITS_PER_BYTE * Max(unused, 0);
+		uint64 least = first_word(list->ranges->first, shift);
+		uint64 span = first_word(list->ranges[list->n - 1].last, shift) - least;
+		uint8 isnull = list->ranges->first[0];
+		uint32 passing = 0;
+
+		if (is_free(set, i))
+			continue;
+		for (int row = n - 1; row >= 0; row--)
+		{
+			const uint8 *value = keys + row * stride + column->offset;
+
+			passing =
+				2 * passing + ((*value == isnull) & (first_word(value, shift) - least <= span));
+		}
+		rows &= passing;
+		for (uint32 rest = list->n > 1 || unused < 0 ? rows : 0; rest != 0; rest &= rest - 1)
+			if (range_with(set, i, keys + pg_rightmost_one_pos32(rest) * stride) == NULL)
+				rows &= ~(1U << pg_rightmost_one_pos32(rest));
+	}
+	return rows;
 }

@@ -26,5 +26,16 @@ extern bool key_set_seek(const KeySet *set, uint8 *key);
 /* Likewise, to the least member that is greater than it. */
 extern bool key_set_next(const KeySet *set, uint8 *key);
 extern bool key_set_has(const KeySet *set, const uint8 *key);
+/* Writes the greatest member, unless the set is empty. */
+extern void key_set_last(const KeySet *set, uint8 *key);
+/*
+ * Returns true if all keys from `first` to `last` are members. May return false although they are.
+ */
+extern bool key_set_covers(const KeySet *set, const uint8 *first, const uint8 *last);
+/*
+ * Tests n keys, at most 32, which begin `stride` bytes apart. Returns those bits of `rows` whose
+ * keys are members. May read 7 bytes beyond the last key.
+ */
+extern uint32 key_set_filter(const KeySet *set, const uint8 *keys, Size stride, int n, uint32 rows);
 
 #endif /* HNSWC_KEY_SET_H */
