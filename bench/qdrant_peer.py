@@ -6,7 +6,7 @@
 ROWS and QUERIES are files of float32 values. COLUMNS is a JSON file with the integer columns of
 both, by name; each column gets a payload index. The program builds a shard beside these files with
 THREADS threads, and prints the seconds, the CPU seconds and the bytes that this took. Then it runs
-the commands that harness/worker.py describes. The VALUE of a command is hnsw_ef. A filter may
+the commands that harness/worker.py describes. The VALUE of a command is hnsw_ef. Comparisons may
 precede it, as in length:<:30:VALUE or dictionary:=:query:VALUE.
 """
 import json
@@ -60,15 +60,18 @@ def build(directory, config, rows, columns):
     return shard
 
 
-def payload_filter(query_columns, query, column, operator, value):
-    """Returns the filter for the query with this number."""
-    value = query_columns[column][query] if value == "query" else int(value)
-    if operator in ("=", "<>"):
-        conditions = [qdrant.FieldCondition(column, match=qdrant.MatchValue(value))]
-    else:
-        bounds = qdrant.RangeFloat(lt=value) if operator == "<" else qdrant.RangeFloat(gte=value)
-        conditions = [qdrant.FieldCondition(column, range=bounds)]
-    return qdrant.Filter(must_not=conditions) if operator == "<>" else qdrant.Filter(conditions)
+def payload_filter(query_columns, query, words):
+    """Returns the filter for the query with this number. Each comparison has three words."""
+    must, must_not = [], []
+    for column, operator, value in zip(words[::3], words[1::3], words[2::3]):
+        value = query_columns[column][query] if value == "query" else int(value)
+        if operator in ("=", "<>"):
+            condition = qdrant.FieldCondition(column, match=qdrant.MatchValue(value))
+        else:
+            bounds = qdrant.RangeFloat(**{"lt" if operator == "<" else "gte": value})
+            condition = qdrant.FieldCondition(column, range=bounds)
+        (must_not if operator == "<>" else must).append(condition)
+    return qdrant.Filter(must or None, must_not=must_not or None)
 
 
 def serve(shard, queries, query_columns, k, oversampling):
@@ -84,7 +87,7 @@ def serve(shard, queries, query_columns, k, oversampling):
             query = i % len(vectors)
             request = qdrant.SearchRequest(
                 vectors[query], k, params=params, with_vector=False, with_payload=False,
-                filter=payload_filter(query_columns, query, *condition) if condition else None)
+                filter=payload_filter(query_columns, query, condition) if condition else None)
             start = time.perf_counter_ns()
             points = shard.search(request)
             results.append([time.perf_counter_ns() - start, *(point.id for point in points)])

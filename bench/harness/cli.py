@@ -92,7 +92,8 @@ def create_parser():
     option = add_timing(add_measurement(commands, "search", "search.measure",
                                         "QPS against recall, also with filters", VECTOR_LIBRARIES))
     option("--filter", nargs="+", default=["none"],
-           help="none, a fraction such as 0.01, or a comparison such as dictionary=query")
+           help="none, a fraction such as 0.01, a comparison such as dictionary=query, or several "
+                "of these, as in category=1+0.4")
     option("--beam-widths", nargs="+", help="values of ef_search, leaves or probes (default: all)")
 
     situations = add_measurement(commands, "situations", "situations.measure",

@@ -46,6 +46,7 @@ class LabelRange(NamedTuple):
     name: str
     labels: int
     column: str = "part"
+    comparisons = ()  # DataSet.exact_answers() need not check its column
 
     def passes(self, rows, queries):
         first = (queries.ids * LABEL_STRIDE % (LABELS + 1 - self.labels))[:, None]

@@ -54,7 +54,7 @@ def measure(data, sides, args):
     condition = vectors.Filter.parse(args.filter)
     tables = {"profile": [], "functions": []}
     for side in sides:
-        side.open(data, [condition.column] if condition else [])
+        side.open(data, vectors.filter_columns([condition]))
         side.prepare_searches()
         point = search.find_curve(side, condition, data.exact_answers(condition), args)[-1]
         latency, samples = sample(point.worker, point.value, args.seconds)

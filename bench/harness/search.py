@@ -188,7 +188,7 @@ def measure(data, sides, args):
     conditions = [vectors.Filter.parse(text) for text in args.filter]
     exact = {condition: data.exact_answers(condition) for condition in conditions}
     for side in sides:
-        side.open(data, sorted({condition.column for condition in conditions if condition}))
+        side.open(data, vectors.filter_columns(conditions))
         side.prepare_searches()
     tables = compare(sides, exact, args, load_further_queries(data, sides))
     tables["disk"] = [{"side": side.label, "memory_mb": side.memory_limit / MB,

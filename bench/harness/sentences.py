@@ -6,6 +6,7 @@ import functools
 import gzip
 import random
 import re
+import zlib
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
@@ -14,6 +15,7 @@ from . import install
 from .common import CPUS, ROOT, cache, debian_package, digest, progress, run, scratch
 
 QUERIES = 1000  # of each kind
+CATEGORIES = 10  # a random label for each text
 PART = 5000  # rows
 MIN_WORDS, MAX_CHARACTERS = 5, 129  # of a sentence
 
@@ -91,7 +93,8 @@ def read_parts(model, rows, query_kind):
 def columns(texts):
     """Returns the columns for filters. A query that is in no dictionary counts as WordNet's."""
     return {"dictionary": np.array([dictionary_by_sentence().get(text, 0) for text in texts]),
-            "length": np.array([len(text) for text in texts])}
+            "length": np.array([len(text) for text in texts]),
+            "category": np.array([zlib.crc32(text.encode()) % CATEGORIES for text in texts])}
 
 
 def read(model, rows, query_kind):

@@ -12,6 +12,7 @@ import numpy as np
 
 from . import install, server, sql, vectors
 from .common import CPUS, MB, ROOT, Failure, Unavailable, cache, digest, say, scratch
+from .vectors import Filter
 from .worker import Worker, pin
 
 STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, 1000)
@@ -71,6 +72,8 @@ class Postgres(Side):
         self.method = next((method for method in SETTINGS if method in self.flags), "hnsw")
         self.cast = "halfvec" if "halfvec" in self.flags else None
         self.memory_limit = parse_size(self.options.pop("memory", "0MB"))
+        self.keys = list(filter(None, self.options.pop("keyed", "").split("+")))
+        self.flags |= {"keyed"} if self.keys else set()
         names = server.setting_names(self.installation.bindir)
         self.given_settings = {name: self.options.pop(name) for name in list(self.options)
                                if "." in name or name in names}
@@ -159,12 +162,14 @@ class Postgres(Side):
         self.data = data
         if "untuned" not in self.flags:
             self.settings.setdefault("maintenance_work_mem", server.build_memory(data))
+        if "keyed" in self.flags:
+            self.keys = self.keys or list(filter_columns)
         self.definition = self.index_definition(filter_columns)
 
     def index_definition(self, filter_columns):
         method = RENAMED_METHODS.get((self.installation.extension, self.method), self.method)
         return sql.index_definition(
-            self.data, method, self.options, filter_columns if "keyed" in self.flags else (),
+            self.data, method, self.options, self.keys,
             filter_columns if "included" in self.flags else (), self.cast)
 
     @property
@@ -250,8 +255,18 @@ class Postgres(Side):
         if self.method == "btree":
             settings["plan_cache_mode"] = "force_generic_plan"
             return None if condition else self.client(*sql.btree_lookup(self.data), settings)
+        if self.keys and not self.has_keys_for(condition):
+            return None
         return self.client(*sql.search(self.data, condition, self.cast),
                            settings | self.filter_settings(condition))
+
+    def has_keys_for(self, condition: Filter | None) -> bool:
+        """Returns True if a Filter has the conditions that the index's key columns require."""
+        operators = ("=", "<", ">=") if self.method == "ivfflat" else ("=",)
+        required = self.keys[:1] if self.method == "ivfflat" else self.keys
+        return set(required) <= {comparison.column
+                                 for comparison in (condition.comparisons if condition else ())
+                                 if comparison.operator in operators}
 
     def filter_settings(self, condition):
         """Returns the settings without which a search with the Filter would find too few rows."""
@@ -261,6 +276,8 @@ class Postgres(Side):
 
     def beam_width_series(self):
         """Returns lists of values of the search's parameter, each with increasing recall."""
+        if self.method == "ivfflat" and self.keys:
+            return [["default"]]  # it reads all leaves of the keys
         return [IVF_STEPS if self.method == "ivfflat" else [s for s in STEPS if s >= self.data.k]]
 
 
@@ -418,11 +435,14 @@ class Qdrant(Library):
     def searcher(self, condition=None):
         if not condition:
             return self.workers[0]
-        column = self.data.queries.column(condition.column)
-        if column.dtype == float or np.ma.isMA(column) or isinstance(condition.value, float):
-            return None  # its payload indexes and filters are for integers without nulls
-        value = "query" if condition.value is None else condition.value
-        return self.workers[0].with_prefix(f"{condition.column}:{condition.operator}:{value}:")
+        prefix = ""
+        for comparison in condition.comparisons:
+            column = self.data.queries.column(comparison.column)
+            if column.dtype == float or np.ma.isMA(column) or isinstance(comparison.value, float):
+                return None  # its payload indexes and filters are for integers without nulls
+            value = "query" if comparison.value is None else comparison.value
+            prefix += f"{comparison.column}:{comparison.operator}:{value}:"
+        return self.workers[0].with_prefix(prefix)
 
 
 class Tantivy(Side):

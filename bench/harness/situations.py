@@ -147,7 +147,7 @@ def measure_pairs(data, sides, args, texts):
     with contextlib.ExitStack() as stack:
         servers = []
         for side in sides:
-            side.open(data, sorted({condition.column for _, condition in pairs if condition}))
+            side.open(data, vectors.filter_columns(condition for _, condition in pairs))
             side.prepare_searches()
             servers.append(start_servers(side, {name for name, _ in pairs}, stack))
         say("recall")

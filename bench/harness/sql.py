@@ -100,17 +100,18 @@ def nearest(data, rest, cast=None):
 
 def search(data, condition=None, cast=None):
     """The nearest rows that pass a Filter."""
-    parameters, where = indexed_vector(data, cast)[0], ""
-    if condition:
-        value = "$2" if condition.value is None else condition.value
-        parameters += f", {condition.column}" if condition.value is None else ""
-        where = f"WHERE {condition.column} {condition.operator} {value}"
-    return f"SELECT {parameters} FROM queries ORDER BY id", nearest(data, where, cast)
+    parameters, tests = [indexed_vector(data, cast)[0]], []
+    for comparison in condition.comparisons if condition else ():
+        parameters += [comparison.column] * (comparison.value is None)
+        value = f"${len(parameters)}" if comparison.value is None else comparison.value
+        tests.append(f"{comparison.column} {comparison.operator} {value}")
+    return (f"SELECT {', '.join(parameters)} FROM queries ORDER BY id",
+            nearest(data, "WHERE " + " AND ".join(tests) if tests else "", cast))
 
 
 def search_with_parameters(data, condition):
     """The same, but a number in the Filter is a parameter too."""
-    if not condition or condition.value is None:
+    if not condition or condition.value is None or condition.also:
         return search(data, condition)
     return (f"SELECT v, {condition.value} FROM queries ORDER BY id",
             search(data, condition._replace(value=None))[1])

@@ -4,6 +4,7 @@ import functools
 import operator
 import re
 import zlib
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
@@ -39,12 +40,23 @@ class Filter(NamedTuple):
     column: str
     operator: str
     value: int | float | None  # None: the value of the same column in the query's row
+    also: "Filter | None" = None  # rows must pass this one, too
+
+    @property
+    def comparisons(self) -> list["Filter"]:
+        return [self, *(self.also.comparisons if self.also else ())]
 
     @staticmethod
     def parse(text):
-        """Accepts "none", a fraction of the rows, or a comparison such as dictionary=query."""
+        """Accepts "none", a fraction of the rows, a comparison such as dictionary=query, or
+        several of these with + between them."""
         if text == "none":
             return None
+        if "+" in text:
+            first, rest = map(Filter.parse, text.split("+", 1))
+            if not first or not rest:
+                raise Failure(f"{text} is not a filter")
+            return first._replace(name=f"{first.name} and {rest.name}", also=rest)
         if re.fullmatch(r"0?\.\d+", text):
             return Filter(f"{100 * float(text):g} %", "part", "<", round(float(text) * PARTS))
         match = re.fullmatch(r"(\w+)(=|<>|<|>=)(-?\d+(?:\.\d+)?|query)", text)
@@ -63,7 +75,14 @@ class Filter(NamedTuple):
         value = queries.column(self.column)[:, None] if self.value is None else self.value
         # an empty cell is NULL in SQL, and passes no filter
         return (COMPARISONS[self.operator](np.ma.getdata(column), np.ma.getdata(value))
-                & ~np.ma.getmask(column) & ~np.ma.getmask(value))
+                & ~np.ma.getmask(column) & ~np.ma.getmask(value)
+                & (self.also.passes(rows, queries) if self.also else True))
+
+
+def filter_columns(conditions: Iterable[Filter | None]) -> list[str]:
+    """Returns the names of the columns that some Filters test, in alphabetical order."""
+    return sorted({comparison.column for condition in conditions if condition
+                   for comparison in condition.comparisons})
 
 
 def part_of(ids):
@@ -154,9 +173,10 @@ class DataSet:
 
     def exact_answers(self, condition=None):
         """Returns exact_answers() of this set, from the cache if possible."""
-        if condition and condition.column not in ("id", *self.column_names):
-            raise Failure(f"{self.name} has no column {condition.column}, only id, "
-                          + ", ".join(self.column_names))
+        for column in filter_columns([condition]):
+            if column not in ("id", *self.column_names):
+                raise Failure(f"{self.name} has no column {column}, only id, "
+                              + ", ".join(self.column_names))
         path = cache("answers") / (digest(self.key, self.queries.vectors.tobytes(), self.metric,
                                           self.k, condition) + ".npy")
         if not path.exists():
