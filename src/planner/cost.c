@@ -372,6 +372,7 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	double keys = key_count(root, path->indexinfo, path->indexclauses);
 	double selectivity;
 	double row_visits;
+	double scanned;
 
 	memset(&generic, 0, sizeof(generic));
 	*indexCorrelation = 0.0;
@@ -399,7 +400,12 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	selectivity = included_selectivity(root, path->indexinfo);
 	row_visits =
 		selectivity * COST_PER_CANDIDATE + (1 - selectivity) * model.methods->rejected_cost;
-	visits = keys * model.methods->planned_cost(&model.settings, model.rows, selectivity);
+	scanned = path->indexclauses != NIL && handler_kind(path->indexinfo)->has_key_ranges
+				  ? path->indexinfo->tuples * clauselist_selectivity(root, key_bounds(root, path),
+																	 path->indexinfo->rel->relid,
+																	 JOIN_INNER, NULL)
+				  : model.rows;
+	visits = keys * model.methods->planned_cost(&model.settings, scanned, selectivity);
 	/* in a nested loop, later searches find pages in the cache that earlier ones have read */
 	pages = index_pages_fetched(visits * loop_count, model.pages, model.pages, root) / loop_count;
 	*indexStartupCost = model.prepare + visits * model.visit + pages * model.page +

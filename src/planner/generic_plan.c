@@ -10,6 +10,7 @@
  *     coalesce($1, owner), CASE, data->>$1 = $2, or path LIKE $1. A generic plan can use only some
  *     of these, and only one at a time (filtered_optional.c).
  *   - A condition has to imply the predicate of a partial index, which may be the vector index.
+ *   - The size of a range of keys decides between two vector indexes (key_ranges.c).
  *
  * With path LIKE $1 on 60,000 rows, of which 10 pass, the generic plan takes 23 ms instead of 0.1.
  * A statement that fetches result pages must not change its plan either, because a search with
@@ -36,6 +37,7 @@
 #include "planner/cost.h"
 #include "planner/filtered/filtered.h"
 #include "planner/generic_plan.h"
+#include "planner/key_ranges.h"
 #include "planner/prefer_search.h"
 #include "planner/searches.h"
 #include "query/chain.h"
@@ -113,7 +115,8 @@ cost_for_plan_cache(const Path *path)
 	ListCell *cell;
 
 	if (index != NULL)
-		return has_simple_filter(path->parent) && !handler_kind(index)->scan->needs_estimates
+		return key_ranges_are_whole_filter(path) || (has_simple_filter(path->parent) &&
+													 !handler_kind(index)->scan->needs_estimates)
 				   ? PLANNING_OPERATORS * cpu_operator_cost
 				   : INFINITY;
 	/* a partition that is sorted */
@@ -255,6 +258,8 @@ level_charge(PlannerInfo *root)
 		{
 			const IndexOptInfo *index = lfirst(cell);
 
+			if (key_ranges_need_values(index))
+				return LAST_RESORT_COST;
 			if (!needs_custom_plan(index))
 				continue;
 			charge = Max(charge, exact);

@@ -28,6 +28,7 @@
 #include "planner/join/join.h"
 #include "planner/key_paths.h"
 #include "planner/match_paths.h"
+#include "planner/key_ranges.h"
 #include "planner/path.h"
 #include "planner/path_use.h"
 #include "planner/score/score_node.h"
@@ -182,6 +183,7 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		!IS_DUMMY_REL(rel))
 	{
 		thresholds_prepare(root, rel);
+		key_ranges_choose(root, rel);
 		if (hnsw_rewrite)
 			paths_add(root, rel);
 		filtered_paths_add(root, rel);

@@ -5,6 +5,7 @@
  * (array), IS NULL, or by a boolean column itself. The planner finds these conditions, also for the
  * inner side of nested loops. Because amoptionalkey is false, it makes no path without a condition
  * on the first column. hnswcostestimate() rejects paths without a condition on one of the others.
+ * With IndexKind.has_key_ranges, any condition on the first column is enough.
  * Some flags of the access method are right only for indexes with key columns. key_index_describe()
  * sets them for each of these indexes.
  *
@@ -17,13 +18,16 @@
 
 #include "am/am.h"
 #include "compat.h"
+#include "catalog/pg_operator.h"
 #include "catalog/pg_opfamily.h"
 #include "catalog/pg_type.h"
+#include "index/column/element.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "planner/key_paths.h"
 #include "planner/standard_paths.h"
 #include "planner/term_access.h"
+#include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
 
 void
@@ -93,12 +97,18 @@ key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses)
 	return key_count(root, index, *clauses) > 0;
 }
 
-/*
- * Returns the number of values to which an index condition limits its column, or 0 if it is not
- * known.
- */
-static double
-count_values(PlannerInfo *root, const IndexClause *clause)
+/* Returns true if an operator of a key column's family is its equality. */
+static bool
+is_equality(const IndexOptInfo *index, int column, Oid opno)
+{
+	/* key_index_describe() has replaced the family of a boolean column */
+	return index->opcintype[column] == BOOLOID
+			   ? opno == BooleanEqualOperator
+			   : get_op_opfamily_strategy(opno, index->opfamily[column]) == HNSWC_EQUAL_STRATEGY;
+}
+
+double
+key_values(PlannerInfo *root, const IndexOptInfo *index, const IndexClause *clause)
 {
 	ListCell *cell;
 
@@ -106,10 +116,11 @@ count_values(PlannerInfo *root, const IndexClause *clause)
 	{
 		Node *qual = (Node *) lfirst_node(RestrictInfo, cell)->clause;
 
-		if (IsA(qual, OpExpr) ||
+		if ((IsA(qual, OpExpr) && is_equality(index, clause->indexcol, ((OpExpr *) qual)->opno)) ||
 			(IsA(qual, NullTest) && ((NullTest *) qual)->nulltesttype == IS_NULL))
 			return 1;
-		if (IsA(qual, ScalarArrayOpExpr) && ((ScalarArrayOpExpr *) qual)->useOr)
+		if (IsA(qual, ScalarArrayOpExpr) && ((ScalarArrayOpExpr *) qual)->useOr &&
+			is_equality(index, clause->indexcol, ((ScalarArrayOpExpr *) qual)->opno))
 			return Max(ESTIMATE_ARRAY_LENGTH(root, lsecond(((ScalarArrayOpExpr *) qual)->args)), 1);
 	}
 	return 0;
@@ -145,7 +156,7 @@ key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 	foreach (cell, clauses)
 	{
 		IndexClause *clause = lfirst_node(IndexClause, cell);
-		double n = clause->indexcol < vector ? count_values(root, clause) : 0;
+		double n = clause->indexcol < vector ? key_values(root, index, clause) : 0;
 
 		Assert(clause->indexcol <= vector);
 		if (clause->indexcol == vector && is_about_vector(clause))
@@ -158,4 +169,24 @@ key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 	for (int column = 0; column < vector; column++)
 		keys *= values[column];
 	return keys > 0 && term_access_allows(root, index, clauses) ? keys : 0;
+}
+
+List *
+key_bounds(PlannerInfo *root, const IndexPath *path)
+{
+	List *bounds = NIL;
+	int nfixed = 0; /* leading columns that are limited to single values */
+	ListCell *cell;
+
+	foreach (cell, path->indexclauses)
+	{
+		IndexClause *clause = lfirst_node(IndexClause, cell);
+
+		if (clause->indexcol > nfixed)
+			break;
+		bounds = list_concat(bounds, clause->indexquals);
+		if (key_values(root, path->indexinfo, clause) > 0)
+			nfixed = clause->indexcol + 1;
+	}
+	return bounds;
 }

@@ -16,15 +16,24 @@ extern void key_index_describe(IndexOptInfo *index);
 /*
  * Finds the query's conditions that fix the index's key columns to one value or a list of values,
  * for a path that the planner does not make itself. Returns true and sets *clauses to a list of
- * IndexClause in the order of the columns; NIL if the index has no key columns. Returns false if a
- * key column is not fixed.
+ * IndexClause in the order of the columns; NIL if the index has no key columns. Returns false if
+ * key_count() would be 0.
  */
 extern bool key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses);
 /*
  * Returns the estimated number of graphs that a scan with these IndexClauses searches: 1 if the
- * index has no key columns. Returns 0 if the scan is not possible, because a key column is not
- * fixed to given values or because there is a condition on the vector.
+ * index has no key columns, or takes ranges of keys. Returns 0 if the scan is not possible, because
+ * a key column lacks its condition or because there is a condition on the vector.
  */
 extern double key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses);
+/*
+ * Returns the number of values to which a condition limits its key column, or 0 if it is a range.
+ */
+extern double key_values(PlannerInfo *root, const IndexOptInfo *index, const IndexClause *clause);
+/*
+ * Returns the RestrictInfos that limit the part of the index which a scan reads. As in a B-tree,
+ * these are the conditions up to the first column that is not limited to single values.
+ */
+extern List *key_bounds(PlannerInfo *root, const IndexPath *path);
 
 #endif /* HNSWC_KEY_PATHS_H */

@@ -170,6 +170,8 @@ path_first_order(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 	EquivalenceMember *member;
 
 	Assert(handler_owns_index(info) && info->rel == rel);
+	if (!info->amcanorderbyop)
+		return NULL;
 	MEMBERS_BEGIN(&members, key->pk_eclass, rel);
 	while ((member = MEMBERS_NEXT(&members, key->pk_eclass)) != NULL)
 	{
@@ -204,12 +206,12 @@ path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 }
 
 /*
- * Returns true if the planner itself has made a usable ordered path for the index `info`. Its paths
- * that order by several distances, or lack an equality condition for a key column, do not count:
- * the index cannot run them.
+ * Returns true if the planner itself has made a usable ordered path for the index `info`, with at
+ * least this number of conditions. Its paths that order by several distances, or lack a condition
+ * for a key column, do not count: the index cannot run them.
  */
 static bool
-has_ordered_path(PlannerInfo *root, const RelOptInfo *rel, const IndexOptInfo *info)
+has_ordered_path(PlannerInfo *root, const RelOptInfo *rel, const IndexOptInfo *info, int nclauses)
 {
 	ListCell *cell;
 
@@ -218,9 +220,33 @@ has_ordered_path(PlannerInfo *root, const RelOptInfo *rel, const IndexOptInfo *i
 		const IndexPath *path = lfirst(cell);
 
 		if (IsA(path, IndexPath) && path->indexinfo == info &&
-			list_length(path->indexorderbys) == 1 && key_count(root, info, path->indexclauses) > 0)
+			list_length(path->indexclauses) >= nclauses && list_length(path->indexorderbys) == 1 &&
+			key_count(root, info, path->indexclauses) > 0)
 			return true;
 	}
+	return false;
+}
+
+void
+path_add_if_missing(PlannerInfo *root, RelOptInfo *rel, IndexPath *path)
+{
+	if (path != NULL &&
+		!has_ordered_path(root, rel, path->indexinfo, list_length(path->indexclauses)))
+		add_path(rel, (Path *) path);
+}
+
+/*
+ * Returns true if a table has a condition with = ANY. Before PostgreSQL 17, the planner's ordered
+ * paths leave it out unless it is on the first column.
+ */
+static bool
+has_array_condition(const RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	foreach (cell, rel->baserestrictinfo)
+		if (IsA(lfirst_node(RestrictInfo, cell)->clause, ScalarArrayOpExpr))
+			return true;
 	return false;
 }
 
@@ -234,13 +260,11 @@ paths_add(PlannerInfo *root, RelOptInfo *rel)
 	foreach (cell, rel->indexlist)
 	{
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
-		IndexPath *path = handler_owns_index(info) && (info->indpred == NIL || info->predOK) &&
-								  !has_ordered_path(root, rel, info)
-							  ? path_by_distance(root, rel, info)
-							  : NULL;
 
-		if (path != NULL)
-			add_path(rel, (Path *) path);
+		if (handler_owns_index(info) && (info->indpred == NIL || info->predOK) &&
+			(!has_ordered_path(root, rel, info, 0) ||
+			 (handler_vector_column(info) > 1 && has_array_condition(rel))))
+			path_add_if_missing(root, rel, path_by_distance(root, rel, info));
 	}
 }
 

@@ -48,4 +48,7 @@ extern bool path_may_read_rows(PlannerInfo *root, const IndexPath *path);
 /* Makes scans test these RestrictInfos before the others of the same security level. */
 extern void paths_test_first(List *conditions);
 
+/* Adds a result of path_by_distance(), which may be NULL, unless the table has an equal path. */
+extern void path_add_if_missing(PlannerInfo *root, RelOptInfo *rel, IndexPath *path);
+
 #endif /* HNSWC_PATH_H */

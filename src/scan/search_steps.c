@@ -76,6 +76,10 @@ planned_selectivity(const VectorScan *so)
 	/* assume that all rows pass: "distance < 0.5" rejects none until it ends the scan */
 	if (node == NULL || so->cutoff != NULL)
 		return 1;
+	/* a generic plan knows far less about the keys' rows than the scan does */
+	if (so->state->params.nkeys > 0 && node->plan->qual == NIL && !so->nodes.may_drop &&
+		so->nodes.join == NULL)
+		return 1;
 	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
 								  : node->plan->plan_rows;
 	if (so->nodes.join != NULL)

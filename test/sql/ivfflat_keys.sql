@@ -111,9 +111,13 @@ RESET ivfflat.iterative_scan;
 RESET hnswc.leaves;
 
 -- A search reads only the leaves of its range, and an empty range reads none.
-SELECT condition, (SELECT details['leaves_read'] FROM hnswc_last_scan() WHERE plan IS NOT NULL)
-FROM unnest(ARRAY['i2 >= -3', 'i2 = 0', 'i2 = 0 AND b', 'i2 > 40000']) condition,
-	plan_of(format('SELECT FROM t WHERE %s ORDER BY v <-> test_vector(7, 8) LIMIT 1', condition)) plan;
+CREATE FUNCTION leaves_read(condition text) RETURNS jsonb LANGUAGE plpgsql SET enable_sort = off AS $$
+BEGIN
+	EXECUTE format('SELECT FROM t WHERE %s ORDER BY v <-> test_vector(7, 8) LIMIT 1', condition);
+	RETURN (SELECT details['leaves_read'] FROM hnswc_last_scan());
+END $$;
+SELECT condition, leaves_read(condition)
+	FROM unnest(ARRAY['i2 >= -3', 'i2 = 0', 'i2 = 0 AND b', 'i2 > 40000']) condition;
 DROP INDEX t_idx;
 
 -- Rows without a vector follow the others of their keys: zeros, and then nulls.

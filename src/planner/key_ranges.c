@@ -1,0 +1,225 @@
+/*
+ * key_ranges.c: chooses between an ivfflat index with key columns and other vector indexes.
+ *
+ * The time of a range scan grows with the matching rows, and that of a graph search falls. The
+ * planner's costs cannot tell where they cross, because they count cached pages as reads. So the
+ * searches are compared by the costs of scan/strategy.h, and the slower ones are withdrawn.
+ *
+ * A generic plan serves all values of its parameters. It gets the range scan only if that is faster
+ * even for the largest range. Otherwise generic_plan.c has the statement planned for each
+ * execution.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "am/am.h"
+#include "catalog/pg_statistic.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
+#include "planner/cost.h"
+#include "planner/key_paths.h"
+#include "planner/key_ranges.h"
+#include "planner/path.h"
+#include "planner/path_use.h"
+#include "query/expression.h"
+#include "scan/scan.h"
+#include "scan/strategy.h"
+#include "utils/lsyscache.h"
+#include "utils/selfuncs.h"
+
+/* Cost of a row that a graph ranks by its code after a B-tree has found it. */
+#define COST_OF_PREFILTERED_ROW 1.2
+
+/* Cost of reading a range's best rows from the table, beyond that of a graph's. */
+#define COST_OF_RANGE_RESULTS 200.0
+
+/* A way to search the table. */
+typedef struct Search
+{
+	IndexPath *path;
+	double cost; /* as in scan/strategy.h */
+} Search;
+
+static bool
+has_key_ranges(const IndexOptInfo *index)
+{
+	return handler_owns_index(index) && handler_vector_column(index) > 0 &&
+		   handler_kind(index)->has_key_ranges;
+}
+
+/* Returns the fraction of the rows that have the most common value of a key column. */
+static double
+largest_fraction(PlannerInfo *root, const IndexOptInfo *index, int column)
+{
+	VariableStatData stats;
+	AttStatsSlot common;
+	double fraction = 0;
+
+	examine_variable(root, (Node *) list_nth_node(TargetEntry, index->indextlist, column)->expr, 0,
+					 &stats);
+	if (HeapTupleIsValid(stats.statsTuple) &&
+		get_attstatsslot(&common, stats.statsTuple, STATISTIC_KIND_MCV, InvalidOid,
+						 ATTSTATSSLOT_NUMBERS))
+	{
+		fraction = common.nnumbers > 0 ? common.numbers[0] : 0;
+		free_attstatsslot(&common);
+	}
+	ReleaseVariableStats(stats);
+	return fraction;
+}
+
+/*
+ * Returns the fraction of the rows that pass some conditions. For those in which a parameter of the
+ * statement selects the keys of `ranges`, it assumes the value that passes most.
+ */
+static double
+most_passing(PlannerInfo *root, const IndexPath *ranges, List *conditions)
+{
+	double fraction = 1;
+	ListCell *cell;
+
+	foreach (cell, ranges->indexclauses)
+	{
+		const IndexClause *clause = lfirst(cell);
+
+		if (!list_member_ptr(conditions, clause->rinfo) ||
+			!expr_has_param((Node *) clause->rinfo->clause, PARAM_EXTERN))
+			continue;
+		conditions = list_difference_ptr(conditions, list_make1(clause->rinfo));
+		if (key_values(root, ranges->indexinfo, clause) == 1)
+			fraction *= Max(largest_fraction(root, ranges->indexinfo, clause->indexcol),
+							clause_selectivity(root, (Node *) clause->rinfo, 0, JOIN_INNER, NULL));
+	}
+	return fraction * clauselist_selectivity(root, conditions, 0, JOIN_INNER, NULL);
+}
+
+/* Returns the cost of a search until its LIMIT. See most_passing() for `ranges`. */
+static double
+cost_of_search(PlannerInfo *root, const IndexPath *path, const IndexPath *ranges)
+{
+	const IndexOptInfo *info = path->indexinfo;
+	Relation index = index_open(info->indexoid, NoLock);
+	ScanSettings settings = settings_of(index);
+	const ScanMethods *methods = kind_of(index)->scan;
+	double keys = key_count(root, info, path->indexclauses);
+	double wanted = Max(root->limit_tuples, EXPECTED_LIMIT);
+	double rows = Max(info->tuples, 1);
+	List *others = NIL;
+	double scanned = rows * most_passing(root, ranges, key_bounds(root, path));
+	double found =
+		rows * most_passing(root, ranges, get_quals_from_indexclauses(path->indexclauses));
+	double selectivity;
+	double cost;
+	ListCell *cell;
+
+	index_close(index, NoLock);
+	foreach (cell, info->indrestrictinfo)
+		if (!is_redundant_with_indexclauses(lfirst(cell), path->indexclauses))
+			others = lappend(others, lfirst(cell));
+	selectivity = Max(most_passing(root, ranges, others), 1 / Max(found, 1));
+	/* a larger LIMIT needs as wide a search as a filter that leaves ten of its rows */
+	cost = keys * methods->planned_cost(&settings, Max(scanned / keys, 1),
+										selectivity * EXPECTED_LIMIT / wanted) +
+		   Min(wanted / selectivity - wanted, found) * COST_OF_TESTED_ROW;
+	if (has_key_ranges(info))
+		return cost + COST_OF_RANGE_RESULTS;
+	if (handler_vector_column(info) == 0 && path_is_filter_indexed(info))
+		cost = Min(cost, COST_OF_RANGE_RESULTS + found * selectivity *
+													 (methods->add_all == scan_add_tid_set
+														  ? COST_OF_TESTED_ROW
+														  : COST_OF_PREFILTERED_ROW));
+	return cost;
+}
+
+/* Takes an index out of the choice for the query's order. */
+static void
+withdraw(RelOptInfo *rel, IndexOptInfo *index)
+{
+	ListCell *cell;
+
+	index->amcanorderbyop = false;
+	foreach (cell, rel->pathlist)
+		if (IsA(lfirst(cell), IndexPath) && lfirst_node(IndexPath, cell)->indexinfo == index)
+			rel->pathlist = foreach_delete_current(rel->pathlist, cell);
+}
+
+/* Returns the cheapest one of some IndexPaths. Unless it is given, each is its own `ranges`. */
+static Search
+cheapest(PlannerInfo *root, const List *paths, const IndexPath *ranges)
+{
+	Search best = {NULL, INFINITY};
+	ListCell *cell;
+
+	foreach (cell, paths)
+	{
+		Search search = {lfirst(cell), cost_of_search(root, lfirst(cell),
+													  ranges != NULL ? ranges : lfirst(cell))};
+
+		if (best.path == NULL || search.cost < best.cost)
+			best = search;
+	}
+	return best;
+}
+
+void
+key_ranges_choose(PlannerInfo *root, RelOptInfo *rel)
+{
+	List *searches[2] = {NIL, NIL}; /* by has_key_ranges() */
+	List *indexes = NIL;
+	bool has_ranges = false;
+	Search range;
+	Search other;
+	ListCell *cell;
+
+	foreach (cell, root->query_pathkeys != NIL && bms_is_empty(rel->lateral_relids) ? rel->indexlist
+																					: NIL)
+	{
+		IndexOptInfo *index = lfirst(cell);
+
+		if (handler_owns_index(index) && (index->indpred == NIL || index->predOK))
+			indexes = lappend(indexes, index);
+		has_ranges |= has_key_ranges(index);
+	}
+	foreach (cell, has_ranges && list_length(indexes) > 1 ? indexes : NIL)
+	{
+		IndexPath *path = path_by_distance(root, rel, lfirst(cell));
+		bool is_range = has_key_ranges(lfirst(cell));
+
+		if (path != NULL && path->path.startup_cost < LAST_RESORT_COST)
+			searches[is_range] = lappend(searches[is_range], path);
+	}
+	if (searches[true] == NIL || list_length(searches[true]) + list_length(searches[false]) == 1)
+		return;
+	range = cheapest(root, searches[true], NULL);
+	other = cheapest(root, searches[false], range.path);
+	foreach (cell, list_concat(searches[true], range.cost <= other.cost ? searches[false] : NIL))
+		if (lfirst(cell) != range.path || range.cost > other.cost)
+			withdraw(rel, lfirst_node(IndexPath, cell)->indexinfo);
+	/* the planner may have discarded the winner's path for one of these */
+	path_add_if_missing(root, rel, range.cost <= other.cost ? range.path : other.path);
+}
+
+bool
+key_ranges_need_values(const IndexOptInfo *index)
+{
+	ListCell *cell;
+
+	if (index->amcanorderbyop || !has_key_ranges(index))
+		return false;
+	foreach (cell, index->rel->baserestrictinfo)
+		if (expr_has_param((Node *) lfirst_node(RestrictInfo, cell)->clause, PARAM_EXTERN))
+			return true;
+	return false;
+}
+
+bool
+key_ranges_are_whole_filter(const Path *path)
+{
+	const IndexPath *scan = (const IndexPath *) path;
+
+	return IsA(path, IndexPath) && has_key_ranges(scan->indexinfo) &&
+		   list_length(scan->indexclauses) >= list_length(scan->indexinfo->indrestrictinfo);
+}
