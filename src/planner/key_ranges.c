@@ -19,6 +19,7 @@
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
+#include "optimizer/restrictinfo.h"
 #include "planner/cost.h"
 #include "planner/key_paths.h"
 #include "planner/key_ranges.h"
@@ -138,12 +139,8 @@ cost_of_search(PlannerInfo *root, const IndexPath *path, const IndexPath *ranges
 static void
 withdraw(RelOptInfo *rel, IndexOptInfo *index)
 {
-	ListCell *cell;
-
 	index->amcanorderbyop = false;
-	foreach (cell, rel->pathlist)
-		if (IsA(lfirst(cell), IndexPath) && lfirst_node(IndexPath, cell)->indexinfo == index)
-			rel->pathlist = foreach_delete_current(rel->pathlist, cell);
+	path_remove_all(rel, index);
 }
 
 /* Returns the cheapest one of some IndexPaths. Unless it is given, each is its own `ranges`. */
@@ -202,17 +199,18 @@ key_ranges_choose(PlannerInfo *root, RelOptInfo *rel)
 	path_add_if_missing(root, rel, range.cost <= other.cost ? range.path : other.path);
 }
 
+/* Returns true if a table's conditions have parameters of the statement. */
+static bool
+has_parameters(const RelOptInfo *rel)
+{
+	return expr_has_param((Node *) extract_actual_clauses(rel->baserestrictinfo, false),
+						  PARAM_EXTERN);
+}
+
 bool
 key_ranges_need_values(const IndexOptInfo *index)
 {
-	ListCell *cell;
-
-	if (index->amcanorderbyop || !has_key_ranges(index))
-		return false;
-	foreach (cell, index->rel->baserestrictinfo)
-		if (expr_has_param((Node *) lfirst_node(RestrictInfo, cell)->clause, PARAM_EXTERN))
-			return true;
-	return false;
+	return !index->amcanorderbyop && has_key_ranges(index) && has_parameters(index->rel);
 }
 
 bool
@@ -221,5 +219,6 @@ key_ranges_are_whole_filter(const Path *path)
 	const IndexPath *scan = (const IndexPath *) path;
 
 	return IsA(path, IndexPath) && has_key_ranges(scan->indexinfo) &&
-		   list_length(scan->indexclauses) >= list_length(scan->indexinfo->indrestrictinfo);
+		   list_length(scan->indexclauses) >= list_length(scan->indexinfo->indrestrictinfo) &&
+		   has_parameters(path->parent);
 }

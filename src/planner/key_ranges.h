@@ -18,7 +18,10 @@ extern void key_ranges_choose(PlannerInfo *root, RelOptInfo *rel);
  * statement's parameters were known.
  */
 extern bool key_ranges_need_values(const IndexOptInfo *index);
-/* Returns true if a path scans an index with key ranges, and has no other conditions. */
+/*
+ * Returns true if a path scans an index with key ranges, and has no other conditions, in a generic
+ * plan.
+ */
 extern bool key_ranges_are_whole_filter(const Path *path);
 
 #endif /* HNSWC_KEY_RANGES_H */

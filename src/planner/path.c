@@ -228,11 +228,25 @@ has_ordered_path(PlannerInfo *root, const RelOptInfo *rel, const IndexOptInfo *i
 }
 
 void
+path_remove_all(RelOptInfo *rel, const IndexOptInfo *info)
+{
+	ListCell *cell;
+
+	foreach (cell, rel->pathlist)
+		if (IsA(lfirst(cell), IndexPath) && lfirst_node(IndexPath, cell)->indexinfo == info)
+			rel->pathlist = foreach_delete_current(rel->pathlist, cell);
+}
+
+void
 path_add_if_missing(PlannerInfo *root, RelOptInfo *rel, IndexPath *path)
 {
-	if (path != NULL &&
-		!has_ordered_path(root, rel, path->indexinfo, list_length(path->indexclauses)))
-		add_path(rel, (Path *) path);
+	if (path == NULL ||
+		has_ordered_path(root, rel, path->indexinfo, list_length(path->indexclauses)))
+		return;
+	/* one with fewer conditions is never faster, but might win if the costs are nearly equal */
+	if (path->indexclauses != NIL)
+		path_remove_all(rel, path->indexinfo);
+	add_path(rel, (Path *) path);
 }
 
 /*

@@ -48,6 +48,8 @@ extern bool path_may_read_rows(PlannerInfo *root, const IndexPath *path);
 /* Makes scans test these RestrictInfos before the others of the same security level. */
 extern void paths_test_first(List *conditions);
 
+/* Removes the plain scans of an index from the paths of its table. */
+extern void path_remove_all(RelOptInfo *rel, const IndexOptInfo *info);
 /* Adds a result of path_by_distance(), which may be NULL, unless the table has an equal path. */
 extern void path_add_if_missing(PlannerInfo *root, RelOptInfo *rel, IndexPath *path);
 

@@ -7,12 +7,14 @@ CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');
 CREATE DOMAIN code AS varchar(20);
 CREATE TABLE t (id int, i2 smallint, i4 int, i8 bigint, f4 real, f8 float8, n numeric, b bool,
 	d date, ts timestamp, tz timestamptz, tm time, tt timetz, u uuid, m mood, s text, c char(8),
-	dom code, v vector(8));
+	dom code, v vector(8)) WITH (autovacuum_enabled = off);
 -- the timestamps cross a change to daylight saving time
 INSERT INTO t SELECT i, i % 7 - 3, i % 100 - 50, (i % 300 - 150) * 100000000000, i % 40 / 10.0 - 2,
 	i % 90 / 10.0 - 4, i % 80 / 8.0, i % 3 = 0, '2024-03-01'::date + i % 20,
-	'2024-03-08'::timestamp + i * interval '3 min', '2024-03-08 UTC'::timestamptz + i * interval '3 min',
-	'00:00'::time + i * interval '30 s', format('%s:00%s', i % 24, (ARRAY['+1', '-2'])[1 + i % 5 / 3])::timetz,
+	'2024-03-08'::timestamp + i * interval '3 min',
+	'2024-03-08 UTC'::timestamptz + i * interval '3 min',
+	'00:00'::time + i * interval '30 s',
+	format('%s:00%s', i % 24, (ARRAY['+1', '-2'])[1 + i % 5 / 3])::timetz,
 	md5((i % 6)::text)::uuid, (enum_range(NULL::mood))[1 + i % 3], 'name ' || i % 9, 'c' || i % 5,
 	'd' || i % 4, test_vector(i, 8)
 	FROM generate_series(1, 2400) i;
@@ -22,8 +24,8 @@ INSERT INTO t (id, i2, i4, i8, f4, f8, n, d, ts, tz, s, v) VALUES
 		'-infinity', '-infinity', '-infinity', '', test_vector(2501, 8)),
 	(2502, 32767, 2147483647, 9223372036854775807, 'Infinity', 'Infinity', 'Infinity', 'infinity',
 		'infinity', 'infinity', repeat('long', 100000), test_vector(2502, 8)),
-	(2503, 0, 0, 0, 'NaN', 'NaN', 'NaN', '5000000-01-01', '1999-12-31 12:00', '1999-12-31 12:00', 'x',
-		test_vector(2503, 8)),
+	(2503, 0, 0, 0, 'NaN', 'NaN', 'NaN', '5000000-01-01', '1999-12-31 12:00', '1999-12-31 12:00',
+		'x', test_vector(2503, 8)),
 	(2504, 0, 0, 0, '-0', '-0', 1.00000000000000000000001, '1999-12-31', NULL, NULL, 'x',
 		test_vector(2504, 8)),
 	(2505, 0, 0, 0, 0.1, 0.1, 1e400, NULL, NULL, NULL, 'x', test_vector(2505, 8));
@@ -58,15 +60,16 @@ FROM (VALUES
 	('{i2,i4,i8}'::text[], true, ARRAY['0::int2', '2', '-3', '40000', '3000000000', '-3000000000',
 		'9223372036854775807', '(-9223372036854775808)::int8', 'ANY (''{1,2,NULL,2,-50}''::int[])',
 		'ANY (''{}''::int8[])', '(SELECT 1)', '(SELECT NULL::int)']),
-	('{f4,f8}', true, ARRAY['0::float8', '0.1::float8', '0.1::real', '''-0''::real', '''NaN''::float8',
-		'''Infinity''::real', '''-Infinity''::float8', '1e300::float8']),
-	('{n}', true, ARRAY['1', '1.00', '1.00000000000000000000001', '2.51', '1e400', '1e500', '''NaN''',
-		'''Infinity''']),
+	('{f4,f8}', true, ARRAY['0::float8', '0.1::float8', '0.1::real', '''-0''::real',
+		'''NaN''::float8', '''Infinity''::real', '''-Infinity''::float8', '1e300::float8']),
+	('{n}', true, ARRAY['1', '1.00', '1.00000000000000000000001', '2.51', '1e400', '1e500',
+		'''NaN''', '''Infinity''']),
 	('{b}', true, ARRAY['(SELECT true)', '(SELECT false)']),
 	('{d,ts,tz}', true, ARRAY(SELECT format('%L::%s', val, type)
 		FROM unnest('{2024-03-09,2024-03-10,2024-03-10 01:57,2024-03-10 02:30,2024-03-10 03:00,
 			2024-03-12 12:00,1999-12-31 12:00,infinity,-infinity}'::text[]) val,
-			unnest('{date,timestamp,timestamptz}'::text[]) type) || '''5000000-01-01''::date'::text),
+			unnest('{date,timestamp,timestamptz}'::text[]) type)
+		|| '''5000000-01-01''::date'::text),
 	('{tm}', true, ARRAY['''00:10''', '''24:00''']),
 	('{tt}', true, ARRAY['''10:00+1''', '''07:00-2''', '''09:00+0''']),
 	('{u}', false, ARRAY['md5(''1'')::uuid', 'overlay(md5(''1'') PLACING ''0'' FROM 32)::uuid',
@@ -111,7 +114,8 @@ RESET ivfflat.iterative_scan;
 RESET hnswc.leaves;
 
 -- A search reads only the leaves of its range, and an empty range reads none.
-CREATE FUNCTION leaves_read(condition text) RETURNS jsonb LANGUAGE plpgsql SET enable_sort = off AS $$
+CREATE FUNCTION leaves_read(condition text) RETURNS jsonb
+LANGUAGE plpgsql SET enable_sort = off AS $$
 BEGIN
 	EXECUTE format('SELECT FROM t WHERE %s ORDER BY v <-> test_vector(7, 8) LIMIT 1', condition);
 	RETURN (SELECT details['leaves_read'] FROM hnswc_last_scan());

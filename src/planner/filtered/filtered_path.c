@@ -335,10 +335,7 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const Li
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
 	path->custom_private = list_make3(linitial(plain->indexorderbys), plain->indexinfo, guards);
 	path->methods = &filtered_path_methods;
-	foreach (cell, rel->pathlist)
-		if (IsA(lfirst(cell), IndexPath) &&
-			lfirst_node(IndexPath, cell)->indexinfo == plain->indexinfo)
-			rel->pathlist = foreach_delete_current(rel->pathlist, cell);
+	path_remove_all(rel, plain->indexinfo);
 	add_path(rel, &path->path);
 }
 
