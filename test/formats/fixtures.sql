@@ -81,6 +81,12 @@ INSERT INTO fixtures VALUES
 	('hnsw_centroids', 'int8vec(1100)', 30,
 		'hnsw (v int8vec_l2_ops) WITH (m = 6, bits = 4, rerank = table)', '<->');
 
+-- Format 10: second rows under the small keys, lists under the large one, and a null vector.
+INSERT INTO fixtures VALUES
+	('hnsw_second_rows', 'vector(6)', 200,
+		'hnsw ((least(id / 20, 5)), v vector_l2_ops) WITH (m = 6, bits = 8)',
+		'<->', 'least(id / 20, 5) = 5');
+
 -- Segments with removed rows, and pending rows. Lists and pending rows cross the ends of pages.
 INSERT INTO fixtures VALUES
 	('inverted', 'sparsevec(1000000000)', 120, 'inverted (v sparsevec_ip_ops)', '<#>'),

@@ -88,6 +88,10 @@ like(
 	sql(q{SELECT reindex, advice FROM hnswc_stats('hnsw_untrained_idx')}),
 	qr/^t\|Run REINDEX .* too few rows to train/,
 	'a REINDEX is advised for an untrained index');
+like(
+	sql(q{SELECT reindex, advice FROM hnswc_stats('hnsw_keys_idx')}),
+	qr/^t\|Run REINDEX .* does not fill its LIMIT/,
+	'and for an earlier index with keys that has left out a null');
 
 is( sql("SELECT details['segments']::int, details['pending']::int, details['removed']::int
 		FROM hnswc_stats('${_}_idx', true)"),
@@ -141,7 +145,7 @@ foreach my $name (qw(hnsw_8_bits hnsw_untrained))
 			FROM generate_series(1, 500) i;
 		INSERT INTO $name (v) SELECT array_fill(1e6, ARRAY[:dims])});
 	is(sql($state), "$versions{$name}|1|t", "$name: a REINDEX is advised, in spite of an outlier");
-	is(sql("REINDEX TABLE $name; $state"), '9|2|f', "$name: it gives the new format");
+	is(sql("REINDEX TABLE $name; $state"), '10|2|f', "$name: it gives the new format");
 }
 
 sub search { return "SELECT id FROM $_[0] ORDER BY v <-> '[19.9,10,1]' LIMIT 3"; }
