@@ -102,6 +102,8 @@ INSERT INTO fixtures (name, type, nrows, definition, op, query) VALUES
 INSERT INTO fixtures (name, type, nrows, definition, op, filter, query) VALUES
 	('inverted_words', 'tsvector', 120, 'inverted (v)', '<#>', 'true',
 		$$bm25_query('inverted_words', 'simple', strip(v)::text)$$),
+	('inverted_keys', 'tsvector', 120, 'inverted (tenant, tag, v)', '<#>',
+		$$tenant = 1 AND tag = 'b'$$, $$bm25_query('inverted_keys', 'simple', strip(v)::text)$$),
 	('inverted_many_keys', 'sparsevec(1000000000)', 200, 'inverted (id, v sparsevec_cosine_ops)',
 		'<=>', 'id IN (2, 13, 50, 101, 152, 199, 401)', NULL);
 

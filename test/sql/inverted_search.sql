@@ -170,6 +170,7 @@ CREATE ROLE regress_inverted;
 GRANT USAGE ON SCHEMA inverted TO regress_inverted;
 GRANT SELECT ON t TO regress_inverted;
 ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+ALTER INDEX t_ip SET (reveal_counts = on);
 CREATE POLICY odd ON t USING (id % 2 = 1);
 SET ROLE regress_inverted;
 SELECT id FROM t WHERE v <#> :rare < 0 ORDER BY v <#> :rare LIMIT 10;
