@@ -25,25 +25,31 @@ column_expr(const IndexOptInfo *index, int column)
 	return (Node *) list_nth_node(TargetEntry, index->indextlist, column)->expr;
 }
 
-/* Returns true if an index has key columns, and `policies` fix all of them. */
 static bool
-is_isolating(IndexOptInfo *index, const List *policies)
+is_fixed(const IndexOptInfo *index, int column, const List *policies)
+{
+	Comparison found;
+	ListCell *cell;
+
+	foreach (cell, policies)
+		if (policy_fixes_key(lfirst(cell), column_expr(index, column), index->opfamily[column], &found))
+			return true;
+	return false;
+}
+
+/*
+ * Returns the number of leading key columns by which `policies` confine the scans of an index. Unless
+ * the index takes ranges of keys, that is all of them or none.
+ */
+static int
+isolating_keys(const IndexOptInfo *index, const List *policies)
 {
 	int nkeys = handler_owns_index(index) ? handler_vector_column(index) : 0;
+	int nfixed = 0;
 
-	for (int i = 0; i < nkeys; i++)
-	{
-		bool is_fixed = false;
-		Comparison found;
-		ListCell *cell;
-
-		foreach (cell, policies)
-			is_fixed = is_fixed || policy_fixes_key(lfirst(cell), column_expr(index, i),
-													index->opfamily[i], &found);
-		if (!is_fixed)
-			return false;
-	}
-	return nkeys > 0;
+	while (nfixed < nkeys && is_fixed(index, nfixed, policies))
+		nfixed++;
+	return nfixed == nkeys || handler_kind(index)->has_key_ranges ? nfixed : 0;
 }
 
 /* Returns the column that an index can order by the distance of `keyed`, or -1 if there is none. */
@@ -60,13 +66,16 @@ column_with_distance(IndexOptInfo *index, const IndexOptInfo *keyed)
 	return -1;
 }
 
-/* Returns true if `index` has the distance of `keyed`, but not all its key columns. */
+/* Returns true if `index` has the distance of `keyed`, but not all its isolating keys. */
 static bool
-lacks_keys(IndexOptInfo *index, const IndexOptInfo *keyed)
+lacks_keys(IndexOptInfo *index, const IndexOptInfo *keyed, const List *policies)
 {
 	int nkeys = column_with_distance(index, keyed);
 
-	for (int key = 0; nkeys >= 0 && key < handler_vector_column(keyed); key++)
+	/* a scan would read the rows of other tenants in a range of an earlier column */
+	if (nkeys > 0 && handler_owns_index(index) && handler_kind(index)->has_key_ranges)
+		nkeys = isolating_keys(index, policies);
+	for (int key = 0; nkeys >= 0 && key < isolating_keys(keyed, policies); key++)
 	{
 		bool has_key = false;
 
@@ -87,11 +96,11 @@ tenant_indexes_restrict(PlannerInfo *root, RelOptInfo *rel)
 	ListCell *other;
 
 	foreach (keyed, policies != NIL ? rel->indexlist : NIL)
-		foreach (other, is_isolating(lfirst(keyed), policies) ? rel->indexlist : NIL)
+		foreach (other, isolating_keys(lfirst(keyed), policies) > 0 ? rel->indexlist : NIL)
 			/* if two isolating indexes each lack a key of the other, neither is safer */
-			if (lacks_keys(lfirst(other), lfirst(keyed)) &&
-				!(is_isolating(lfirst(other), policies) &&
-				  lacks_keys(lfirst(keyed), lfirst(other))))
+			if (lacks_keys(lfirst(other), lfirst(keyed), policies) &&
+				!(isolating_keys(lfirst(other), policies) > 0 &&
+				  lacks_keys(lfirst(keyed), lfirst(other), policies)))
 				forbidden = lappend(forbidden, lfirst(other));
 	if (forbidden != NIL)
 		rel->indexlist = list_difference_ptr(rel->indexlist, forbidden);
