@@ -72,13 +72,16 @@ extern bool target_is_distributed(Oid table);
 extern void target_close(IndexTarget *target);
 /* Returns the beam width of a search of the whole index now, or 0 if each search chooses it. */
 extern int target_beam_width(Relation index);
+/* Returns false if no setting changes how much the searches of an index read. */
+extern bool target_has_beam_width(Relation index);
 
 /* A key column of an index, for queries. */
 typedef struct TargetKey
 {
 	const char *column;   /* the column or expression, as SQL */
-	const char *equality; /* column = $n, where n is the number of the column */
-	Oid type;             /* of the column */
+	const char *equality; /* column = $n, where n is the number of the column; see is_range */
+	bool is_range; /* queries would give it a range, as for a time; `equality` passes all values */
+	Oid type;      /* of the column */
 } TargetKey;
 
 /* The parts of a search by an index, as SQL. */

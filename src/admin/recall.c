@@ -23,6 +23,8 @@
 /* Minimum number of queries to calibrate an index with: fewer give too uncertain a recall. */
 #define MIN_CALIBRATION_QUERIES 20
 
+#define READS_RANGE "Its searches read all leaves that have their keys."
+
 /* Beam widths that hnswc_recall() measures by default, in addition to the one in use. */
 static const int default_beam_widths[] = {20, 40, 80, 160, 320};
 
@@ -76,7 +78,7 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 	Relation index = sample->target.index;
 	const IndexKind *kind = kind_of(index);
 	const int *beam_widths = default_beam_widths;
-	bool has_beam_width = kind->beam_width_in_use != NULL;
+	bool has_beam_width = target_has_beam_width(index);
 	int n = has_beam_width ? lengthof(default_beam_widths) : 0;
 
 	if (array != NULL)
@@ -95,7 +97,7 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("index \"%s\" has no beam width", RelationGetRelationName(index)),
-					 errdetail("Its searches are exact."),
+					 errdetail("%s", kind->is_exact ? "Its searches are exact." : READS_RANGE),
 					 errhint("Leave out the argument beam_widths.")));
 		if (beam_widths[i] < kind->min_beam_width || beam_widths[i] > kind->max_beam_width)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -199,6 +201,7 @@ recall(FunctionCallInfo fcinfo, Arguments at)
 	RecallSample sample = {0};
 
 	InitMaterializedSRF(fcinfo, 0);
+
 	if (PG_ARGISNULL(0) || PG_ARGISNULL(at.queries))
 		PG_RETURN_NULL();
 	begin(&sample, fcinfo, at);
@@ -234,10 +237,12 @@ calibrate(FunctionCallInfo fcinfo, Arguments at)
 	name = pstrdup(RelationGetRelationName(sample.target.index));
 	if (!sample.target.is_owner)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
-	if (kind_of(sample.target.index)->beam_width_in_use == NULL)
+	if (!target_has_beam_width(sample.target.index))
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
 						errmsg("index \"%s\" cannot be calibrated", name),
-						errdetail("Its searches are exact, and have no beam width."),
+						errdetail("%s", kind_of(sample.target.index)->is_exact
+											? "Its searches are exact, and have no beam width."
+											: READS_RANGE),
 						errhint("Use hnswc_recall() to measure search latency.")));
 	set_calibration_beam_widths(&sample);
 	rows = state_estimate_rows(state_get(sample.target.index));

@@ -23,9 +23,12 @@
 #include <math.h>
 
 #include "am/am.h"
+#include "common/hashfn.h"
 #include "executor/spi.h"
 #include "index/column/catalog.h"
 #include "index/column/key_columns.h"
+#include "index/column/ordered_key.h"
+#include "library.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
 #include "nodes/makefuncs.h"
@@ -64,7 +67,8 @@ typedef struct RecallState
 	RecallSample *sample;
 	Relation index;
 	TargetSql sql;
-	KeyColumns *key_columns; /* NULL: there are none */
+	KeyColumns *key_columns; /* of a graph; otherwise NULL */
+	OrderedColumns ordered;  /* those of another kind */
 	FmgrInfo distance;
 	int in_use; /* the beam width of the session's searches */
 	int limit;  /* rows to search for: a query that is a row also finds itself */
@@ -111,6 +115,20 @@ check_columns(Relation index, TupleDesc desc, Oid vector_type)
 							"You might need to add explicit type casts.")));
 }
 
+/* Returns the hash of a row's ordered key, without the values of columns that take ranges. */
+static uint64
+hash_ordered_key(const RecallState *state, const Datum *values, const bool *isnull)
+{
+	uint8 key[ORDERED_KEY_MAX_SIZE];
+
+	ordered_key_write(&state->ordered, values, isnull, key);
+	for (int i = 0; i < state->ordered.n; i++)
+		if (state->sql.keys[i].is_range)
+			memset(key + state->ordered.columns[i].offset + 1, 0,
+				   state->ordered.columns[i].size - 1);
+	return hash_bytes_extended(key, state->ordered.size, 0);
+}
+
 /* Reads the values of a row.  Returns the hash of those of the key columns. */
 static uint64
 read_values(RecallState *state, HeapTuple row, TupleDesc desc, Datum *values, bool *isnull)
@@ -121,8 +139,9 @@ read_values(RecallState *state, HeapTuple row, TupleDesc desc, Datum *values, bo
 	heap_deform_tuple(row, desc, values, isnull);
 	if (!isnull[vector])
 		values[vector] = PointerGetDatum(PG_DETOAST_DATUM(values[vector]));
-	if (state->key_columns != NULL)
-		key_columns_probe(state->key_columns, state->index, values, isnull, &probe);
+	if (state->key_columns == NULL)
+		return hash_ordered_key(state, values, isnull);
+	key_columns_probe(state->key_columns, state->index, values, isnull, &probe);
 	return probe.hash;
 }
 
@@ -440,7 +459,10 @@ recall_measure(RecallSample *sample)
 	if (!sample->is_calibration)
 		state.in_use = target_beam_width(state.index);
 	SPI_connect();
-	state.key_columns = key_columns_open(state.index, state_get(state.index));
+	if (kind_of(state.index)->id == KIND_GRAPH)
+		state.key_columns = key_columns_open(state.index, state_get(state.index));
+	else
+		ordered_key_open(state.index, &state.ordered);
 	state.found.distances = palloc(state.limit * sizeof(double));
 	state.queries = palloc(sample->max_queries * sizeof(SampleQuery));
 	if (sample->queries != NULL)

@@ -15,6 +15,7 @@
 #include "compat.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
+#include "parser/parse_coerce.h"
 #include "admin/admin.h"
 #include "query/hidden_rows.h"
 #include "utils/acl.h"
@@ -122,6 +123,14 @@ target_close(IndexTarget *target)
 	table_close(target->table, NoLock);
 }
 
+bool
+target_has_beam_width(Relation index)
+{
+	const IndexKind *kind = kind_of(index);
+
+	return kind->beam_width_in_use != NULL && !(kind->has_key_ranges && element_column(index) > 0);
+}
+
 int
 target_beam_width(Relation index)
 {
@@ -179,7 +188,11 @@ describe_key(Relation index, int column, TargetKey *key)
 	key->type = TupleDescAttr(RelationGetDescr(index), column)->atttypid;
 	if (OidIsValid(collation))
 		key->column = psprintf("(%s) COLLATE %s", key->column, generate_collation_name(collation));
-	key->equality = operation_text(index, column, key->column, equality, key->type);
+	key->is_range = kind_of(index)->has_key_ranges &&
+					(TypeCategory(type) == TYPCATEGORY_DATETIME || type == FLOAT4OID ||
+					 type == FLOAT8OID || type == NUMERICOID);
+	key->equality = key->is_range ? psprintf("(%s) IS NOT NULL", key->column)
+								  : operation_text(index, column, key->column, equality, key->type);
 }
 
 void

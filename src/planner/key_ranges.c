@@ -17,8 +17,6 @@
 #include "catalog/pg_statistic.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
-#include "optimizer/pathnode.h"
-#include "optimizer/paths.h"
 #include "optimizer/restrictinfo.h"
 #include "planner/cost.h"
 #include "planner/key_paths.h"
@@ -34,8 +32,8 @@
 /* Cost of a row that a graph ranks by its code after a B-tree has found it. */
 #define COST_OF_PREFILTERED_ROW 1.2
 
-/* Cost of reading a range's best rows from the table, beyond that of a graph's. */
-#define COST_OF_RANGE_RESULTS 200.0
+/* Cost of re-ranking the best rows of a range or a TID set, beyond that in a graph search. */
+#define COST_OF_RESULTS 200.0
 
 /* A way to search the table. */
 typedef struct Search
@@ -97,6 +95,38 @@ most_passing(PlannerInfo *root, const IndexPath *ranges, List *conditions)
 	return fraction * clauselist_selectivity(root, conditions, 0, JOIN_INNER, NULL);
 }
 
+/* Returns the conditions of a table on columns that have an index for bitmaps, such as a B-tree. */
+static List *
+indexed_conditions(const RelOptInfo *rel)
+{
+	Bitmapset *indexed = NULL;
+	List *conditions = NIL;
+	ListCell *cell;
+
+	foreach (cell, rel->indexlist)
+		if (!handler_owns_index(lfirst(cell)))
+			pull_varattnos(linitial(lfirst_node(IndexOptInfo, cell)->indextlist), rel->relid,
+						   &indexed);
+	foreach (cell, rel->baserestrictinfo)
+	{
+		Bitmapset *columns = NULL;
+
+		pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &columns);
+		if (bms_overlap(columns, indexed))
+			conditions = lappend(conditions, lfirst(cell));
+	}
+	return conditions;
+}
+
+/*
+ * Returns the cost of the rows that fail a filter, until `wanted` of the `found` rows have passed.
+ */
+static double
+cost_of_tests(double wanted, double found, double passing)
+{
+	return Min(wanted * (found / passing - 1), found) * COST_OF_TESTED_ROW;
+}
+
 /* Returns the cost of a search until its LIMIT. See most_passing() for `ranges`. */
 static double
 cost_of_search(PlannerInfo *root, const IndexPath *path, const IndexPath *ranges)
@@ -107,32 +137,28 @@ cost_of_search(PlannerInfo *root, const IndexPath *path, const IndexPath *ranges
 	const ScanMethods *methods = kind_of(index)->scan;
 	double keys = key_count(root, info, path->indexclauses);
 	double wanted = Max(root->limit_tuples, EXPECTED_LIMIT);
-	double rows = Max(info->tuples, 1);
-	List *others = NIL;
-	double scanned = rows * most_passing(root, ranges, key_bounds(root, path));
-	double found =
-		rows * most_passing(root, ranges, get_quals_from_indexclauses(path->indexclauses));
-	double selectivity;
-	double cost;
-	ListCell *cell;
+	double scanned = Max(info->tuples * most_passing(root, ranges, key_bounds(root, path)), 1);
+	double passing =
+		Max(info->rel->tuples * most_passing(root, ranges, info->rel->baserestrictinfo), 1);
+	double found = Max(
+		info->tuples * most_passing(root, ranges, get_quals_from_indexclauses(path->indexclauses)),
+		passing);
+	/* a larger LIMIT needs as wide a search as a filter that leaves ten of its rows */
+	double cost = keys * methods->planned_cost(&settings, scanned / keys,
+											   passing / found * EXPECTED_LIMIT / wanted) +
+				  cost_of_tests(wanted, found, passing);
 
 	index_close(index, NoLock);
-	foreach (cell, info->indrestrictinfo)
-		if (!is_redundant_with_indexclauses(lfirst(cell), path->indexclauses))
-			others = lappend(others, lfirst(cell));
-	selectivity = Max(most_passing(root, ranges, others), 1 / Max(found, 1));
-	/* a larger LIMIT needs as wide a search as a filter that leaves ten of its rows */
-	cost = keys * methods->planned_cost(&settings, Max(scanned / keys, 1),
-										selectivity * EXPECTED_LIMIT / wanted) +
-		   Min(wanted / selectivity - wanted, found) * COST_OF_TESTED_ROW;
 	if (has_key_ranges(info))
-		return cost + COST_OF_RANGE_RESULTS;
-	if (handler_vector_column(info) == 0 && path_is_filter_indexed(info))
-		cost = Min(cost, COST_OF_RANGE_RESULTS + found * selectivity *
-													 (methods->add_all == scan_add_tid_set
-														  ? COST_OF_TESTED_ROW
-														  : COST_OF_PREFILTERED_ROW));
-	return cost;
+		return cost + COST_OF_RESULTS;
+	if (handler_vector_column(info) > 0)
+		return cost;
+	/* a filtered scan may rank the rows that another index finds */
+	found =
+		Max(info->rel->tuples * most_passing(root, ranges, indexed_conditions(info->rel)), passing);
+	return Min(cost, COST_OF_RESULTS + cost_of_tests(wanted, found, passing) +
+						 found * (methods->add_all == scan_add_tid_set ? COST_OF_TESTED_ROW
+																	   : COST_OF_PREFILTERED_ROW));
 }
 
 /* Takes an index out of the choice for the query's order. */

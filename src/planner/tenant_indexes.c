@@ -32,14 +32,15 @@ is_fixed(const IndexOptInfo *index, int column, const List *policies)
 	ListCell *cell;
 
 	foreach (cell, policies)
-		if (policy_fixes_key(lfirst(cell), column_expr(index, column), index->opfamily[column], &found))
+		if (policy_fixes_key(lfirst(cell), column_expr(index, column), index->opfamily[column],
+							 &found))
 			return true;
 	return false;
 }
 
 /*
- * Returns the number of leading key columns by which `policies` confine the scans of an index. Unless
- * the index takes ranges of keys, that is all of them or none.
+ * Returns the number of leading key columns by which `policies` confine the scans of an index.
+ * Unless the index takes ranges of keys, that is all of them or none.
  */
 static int
 isolating_keys(const IndexOptInfo *index, const List *policies)

@@ -141,6 +141,13 @@ SELECT heap_rows FROM hnswc_check('t_idx', true);
 SELECT fault('i4 < 0', '<=>');
 DROP INDEX t_idx;
 
+-- hnswc_recall() fixes the tenant of each query, but not its time. There is no beam width to tune.
+CREATE INDEX t_idx ON t USING ivfflat (u, tz, v);
+SELECT beam_width, recall FROM hnswc_recall('t_idx');
+SELECT FROM hnswc_recall('t_idx', beam_widths => '{10}');
+SELECT FROM hnswc_calibrate('t_idx');
+DROP INDEX t_idx;
+
 -- What is refused.
 CREATE INDEX ON t USING ivfflat (u, u, u, tz, v);
 CREATE INDEX ON t USING ivfflat (u, u, u, u, v);
