@@ -18,7 +18,7 @@
  * A run may be interrupted anywhere by an error or a crash. After every change the index is valid.
  * The next run finds the remaining dead nodes and treats them as if it had marked them itself.
  *
- * Memory: one byte per block, eleven bits per slot, and the links of dead elements as far as they
+ * Memory: one byte per block, twelve bits per slot, and the links of dead elements as far as they
  * fit into maintenance_work_mem.
  *
  * Locks: one page at a time. No page lock is held while neighbors are selected.

@@ -53,6 +53,7 @@ typedef struct Repairer
 	GraphProbe *probe;
 	NodeSet live;           /* live nodes of the graphs that have dead ones */
 	NodeSet needs_search;   /* those with too few links */
+	NodeSet repaired;       /* the other elements that have lost a neighbor */
 	IncomingLinks incoming; /* as the last pass of repair_links() has left them */
 } Repairer;
 
@@ -139,6 +140,8 @@ repair_node(Repairer *repairer, NodeId node, Slot *slot)
 	{
 		if (repairer->repair->needs_search)
 			node_set_add(&repairer->needs_search, node);
+		else if (slot->layer == 0)
+			node_set_add(&repairer->repaired, node);
 		n = store->neighbors(store, node, slot->layer, slot->generation, links);
 	}
 	if (slot->layer == 0)
@@ -229,6 +232,7 @@ repair_links(Repairer *repairer)
 	size = (uint64) nblocks * vacuum->layout->slots_per_page;
 	node_set_grow(&repairer->live, size);
 	node_set_grow(&repairer->needs_search, size);
+	node_set_grow(&repairer->repaired, size);
 	incoming_reset(&repairer->incoming, size, vacuum->layout->m);
 	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < nblocks; block++)
 		if (block >= vacuum->nblocks || has_nodes(vacuum->blocks[block] & BLOCK_KIND))
@@ -326,25 +330,22 @@ connect_enclosed(Repairer *repairer)
 	pfree(near_dead.words);
 }
 
-/* Adds links to the elements that have few incoming ones. A search has just linked some of them. */
+/*
+ * Adds links to the repaired elements that have few incoming ones. To do that for all elements
+ * would make the first vacuum after a build slow, even if it removes few rows.
+ */
 static void
 add_incoming_links(Repairer *repairer)
 {
-	GraphVacuum *vacuum = repairer->vacuum;
 	uint64 next = 0;
 	NodeId node;
 
-	while (node_set_next(&repairer->live, &next, &node))
-	{
-		BlockNumber block = node_block(vacuum->layout, node);
-
-		if (!incoming_are_few(&repairer->incoming, node) ||
-			node_set_has(&repairer->needs_search, node) || block >= vacuum->nblocks ||
-			(vacuum->blocks[block] & ~BLOCK_HAS_FREE) != PAGE_ELEMENT)
-			continue;
-		VACUUM_DELAY_POINT();
-		incoming_add(&repairer->incoming, &vacuum->pages->store, node);
-	}
+	while (node_set_next(&repairer->repaired, &next, &node))
+		if (incoming_are_few(&repairer->incoming, node))
+		{
+			VACUUM_DELAY_POINT();
+			incoming_add(&repairer->incoming, &repairer->vacuum->pages->store, node);
+		}
 	pfree(repairer->incoming.counts);
 }
 
