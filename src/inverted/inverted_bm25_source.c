@@ -33,6 +33,7 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
+#include "utils/syscache.h"
 
 /* The properties that all indexes of a source must share. */
 typedef struct Wanted
@@ -165,14 +166,9 @@ typedef struct Choice
 	Expr *expression; /* from indexed_expression() */
 } Choice;
 
-/*
- * Returns the OIDs of a table's valid indexes that end with a tsvector and are not partial, by age.
- *
- * REINDEX CONCURRENTLY makes one index valid and another one invalid at once. The relation cache
- * may have each of them from another time, and so show neither. One scan of the catalog cannot.
- */
+/* Returns the OIDs of a table's valid indexes by age, from one scan of the catalog. */
 static List *
-list_indexes(Relation table)
+read_valid_indexes(Relation table)
 {
 	Relation catalog = table_open(IndexRelationId, AccessShareLock);
 	List *oids = NIL;
@@ -182,48 +178,54 @@ list_indexes(Relation table)
 
 	ScanKeyInit(&key, Anum_pg_index_indrelid, BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(RelationGetRelid(table)));
+	InvalidateCatalogSnapshot();
 	scan = systable_beginscan(catalog, IndexIndrelidIndexId, true, NULL, 1, &key);
 	while ((tuple = systable_getnext(scan)) != NULL)
-	{
-		Datum values[Natts_pg_index];
-		bool is_null[Natts_pg_index];
-		const FormData_pg_index *index = (const FormData_pg_index *) GETSTRUCT(tuple);
-		const oidvector *classes;
-
-		heap_deform_tuple(tuple, RelationGetDescr(catalog), values, is_null);
-		classes = (const oidvector *) DatumGetPointer(values[Anum_pg_index_indclass - 1]);
-		if (index->indisvalid && is_null[Anum_pg_index_indpred - 1] &&
-			get_opclass_input_type(classes->values[index->indnkeyatts - 1]) == TSVECTOROID)
-			oids = lappend_oid(oids, index->indexrelid);
-	}
+		if (((Form_pg_index) GETSTRUCT(tuple))->indisvalid)
+			oids = lappend_oid(oids, ((Form_pg_index) GETSTRUCT(tuple))->indexrelid);
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	list_sort(oids, list_oid_cmp);
 	return oids;
 }
 
-/* Opens the BM25 indexes of list_indexes() that use wanted->column. Returns a list of Choices. */
+/*
+ * Returns true if an index exists, and its last column is a tsvector. Does not wait for its lock.
+ */
+static bool
+is_on_tsvector(Oid index)
+{
+	HeapTuple tuple = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(index));
+	Oid class;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	class = get_index_column_opclass(index, ((Form_pg_index) GETSTRUCT(tuple))->indnkeyatts);
+	ReleaseSysCache(tuple);
+	return OidIsValid(class) && get_opclass_input_type(class) == TSVECTOROID;
+}
+
+/*
+ * Opens those of some indexes that are BM25 indexes, are not partial and use wanted->column. Unless
+ * they are `known_valid`, skips the invalid ones. Returns a list of Choices.
+ */
 static List *
-open_choices(Relation table, const Wanted *wanted)
+open_choices(const List *oids, bool known_valid, const Wanted *wanted)
 {
 	List *choices = NIL;
 	ListCell *cell;
 
-	foreach (cell, list_indexes(table))
+	foreach (cell, oids)
 	{
 		Choice *choice = palloc0(sizeof(Choice));
 
 		/* on a standby, the table's lock does not keep an index from being dropped concurrently */
-		choice->index = try_relation_open(lfirst_oid(cell), AccessShareLock);
+		if (is_on_tsvector(lfirst_oid(cell)))
+			choice->index = try_relation_open(lfirst_oid(cell), AccessShareLock);
 		if (choice->index == NULL)
-		{
-			for (int i = 0; i < list_length(choices); i++)
-				index_close(((Choice *) list_nth(choices, i))->index, NoLock);
-			check_stack_depth();
-			InvalidateCatalogSnapshot();
-			return open_choices(table, wanted);
-		}
-		if (is_bm25_index(choice->index))
+			continue;
+		if (is_bm25_index(choice->index) && (known_valid || choice->index->rd_index->indisvalid) &&
+			heap_attisnull(choice->index->rd_indextuple, Anum_pg_index_indpred, NULL))
 			choice->expression = indexed_expression(choice->index, wanted);
 		if (choice->expression != NULL)
 			choices = lappend(choices, choice);
@@ -267,13 +269,12 @@ choose_expression(Relation table, const List *choices, const Wanted *wanted)
 }
 
 /*
- * Opens the indexes of a table that have the wanted expression, and returns them by age. If that
- * expression is not known yet, chooses it among those of the table's indexes.
+ * Returns the indexes of the Choices that have the wanted expression, and closes the others. If
+ * that expression is not known yet, chooses it.
  */
 static List *
-open_indexes(Relation table, Wanted *wanted)
+keep_wanted(Relation table, const List *choices, Wanted *wanted)
 {
-	List *choices = open_choices(table, wanted);
 	List *indexes = NIL;
 	ListCell *cell;
 
@@ -288,6 +289,25 @@ open_indexes(Relation table, Wanted *wanted)
 		else
 			index_close(choice->index, NoLock);
 	}
+	return indexes;
+}
+
+/*
+ * Opens the valid indexes of a table that have the wanted expression, and returns them by age.
+ *
+ * REINDEX CONCURRENTLY makes one index valid and another one invalid at once. The relation cache
+ * may have each of them from another time, and so show neither. The catalog is slower, but always
+ * shows one. That one may be replaced in turn before it is locked, and then the list has changed.
+ */
+static List *
+open_indexes(Relation table, Wanted *wanted)
+{
+	List *oids = RelationGetIndexList(table);
+	List *indexes = keep_wanted(table, open_choices(oids, false, wanted), wanted);
+
+	for (List *tried = NIL; indexes == NIL && !equal(oids = read_valid_indexes(table), tried);
+		 tried = oids)
+		indexes = keep_wanted(table, open_choices(oids, true, wanted), wanted);
 	return indexes;
 }
 

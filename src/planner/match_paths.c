@@ -117,11 +117,19 @@ derive_matches(PlannerInfo *root, IndexOptInfo *index, bool of_joins)
 	return matches;
 }
 
+/* The index for which PostgreSQL makes bitmap scans. */
+typedef struct MatchIndex
+{
+	IndexOptInfo copy; /* first field, so that a path's indexinfo can be cast */
+	const IndexOptInfo *original;
+} MatchIndex;
+
 /* The amcostestimate callback of the copy. A scan needs a match operator, and all its keys. */
 static void
 estimate_matches(PlannerInfo *root, IndexPath *path, double loop_count, Cost *startup, Cost *total,
 				 Selectivity *selectivity, double *correlation, double *pages)
 {
+	const IndexOptInfo *index = ((const MatchIndex *) path->indexinfo)->original;
 	GenericCosts costs = {0};
 	List *keys = NIL;
 	bool has_match = false;
@@ -131,14 +139,14 @@ estimate_matches(PlannerInfo *root, IndexPath *path, double loop_count, Cost *st
 	{
 		IndexClause *clause = lfirst(cell);
 
-		if (clause->indexcol < handler_vector_column(path->indexinfo))
+		if (clause->indexcol < handler_vector_column(index))
 			keys = lappend(keys, clause);
 		else
 			has_match |= IsA(clause->rinfo->clause, OpExpr);
 	}
 	genericcostestimate(root, path, loop_count, &costs);
-	*total = has_match && key_count(root, path->indexinfo, keys) > 0 ? costs.indexTotalCost
-																	 : LAST_RESORT_COST;
+	*total =
+		has_match && key_count(root, index, keys) > 0 ? costs.indexTotalCost : LAST_RESORT_COST;
 	*startup = *total;
 	*selectivity = costs.indexSelectivity;
 	*correlation = 0;
@@ -179,8 +187,8 @@ add_paths_of_index(PlannerInfo *root, IndexOptInfo *index)
 
 	if (own == NIL && joined == NIL)
 		return;
-	copy = makeNode(IndexOptInfo);
-	*copy = *index;
+	copy = palloc(sizeof(MatchIndex));
+	*(MatchIndex *) copy = (MatchIndex){*index, index};
 	copy->amhasgetbitmap = true;
 	copy->amhasgettuple = copy->amcanorderbyop = false;
 	copy->amcostestimate = estimate_matches;

@@ -29,8 +29,8 @@ require_entries(const TSVectorData *words)
 	require_bytes(words, CALCDATASIZE((Size) (uint32) words->size, 0));
 }
 
-TextSize
-bm25_lexeme_size(const TSVectorData *words, const WordEntry *entry)
+static pg_attribute_always_inline TextSize
+lexeme_size(const TSVectorData *words, const WordEntry *entry)
 {
 	Size strings = CALCDATASIZE((Size) words->size, 0);
 	Size end = entry->pos + entry->len;
@@ -50,6 +50,12 @@ bm25_lexeme_size(const TSVectorData *words, const WordEntry *entry)
 }
 
 TextSize
+bm25_lexeme_size(const TSVectorData *words, const WordEntry *entry)
+{
+	return lexeme_size(words, entry);
+}
+
+TextSize
 bm25_row_size(const TSVectorData *words)
 {
 	TextSize total = {0};
@@ -57,7 +63,7 @@ bm25_row_size(const TSVectorData *words)
 	require_entries(words);
 	for (int i = 0; i < words->size; i++)
 	{
-		TextSize size = bm25_lexeme_size(words, &words->entries[i]);
+		TextSize size = lexeme_size(words, &words->entries[i]);
 
 		total.length += size.length;
 		total.npositions += size.npositions;
