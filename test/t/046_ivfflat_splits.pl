@@ -6,7 +6,6 @@ use FindBin;
 use lib $FindBin::RealBin;
 use HnswTest;
 use IvfflatTest;
-use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(sleep);
 
@@ -118,34 +117,6 @@ $holder->quit;
 
 ### Concurrent changes
 
-sub script
-{
-	my $file = PostgreSQL::Test::Utils::tempdir() . '/script.sql';
-	append_to_file($file, $_[0]);
-	return $file;
-}
-
-# Repeats each script in a session of its own for some seconds. Returns their errors.
-sub run_load
-{
-	my ($seconds, @scripts) = @_;
-	my @errors = ('') x @scripts;
-	my @sessions = map {
-		IPC::Run::start(
-			[
-				'pgbench', '-n', '-T', $seconds, '--random-seed', int(rand(1e9)), '-f',
-				script($scripts[$_]),
-				$node->connstr('postgres')
-			],
-			'>',
-			'/dev/null',
-			'2>',
-			\$errors[$_])
-	} 0 .. $#scripts;
-	IPC::Run::finish($_) foreach @sessions;
-	return join('', grep { !/setting random seed/ } map { split /^/ } @errors);
-}
-
 # New rows are near a point that moves, and the oldest ones are deleted. So lists are split in one
 # place, and merged in another.
 my $write = q{
@@ -174,7 +145,7 @@ SELECT hnswc_check('t_idx', true), hnswc_stats('t_idx', true), hnswc_prewarm('t_
 foreach my $index ('(v)', '(v) INCLUDE (id) WITH (bits = 2, rerank = index)')
 {
 	create(3000, $index);
-	is(run_load(scaled(3), $write, $write, $change, 'VACUUM t', $read, $read, $observe),
+	is(run_load($node, scaled(3), $write, $write, $change, 'VACUUM t', $read, $read, $observe),
 		'', "$index: scans are complete, and checks find no corruption");
 	is_sound($node, 't', "$index: after the changes");
 	note(sql('SELECT last_value FROM t_id_seq') . ' rows were inserted');
@@ -183,7 +154,7 @@ foreach my $index ('(v)', '(v) INCLUDE (id) WITH (bits = 2, rerank = index)')
 # The tree becomes empty and gets a first row again, many times.
 create(0);
 is( run_load(
-		scaled(1), (insert(300) . ';SELECT pg_sleep(0.02);') x 2,
+		$node, scaled(1), (insert(300) . ';SELECT pg_sleep(0.02);') x 2,
 		'DELETE FROM t; VACUUM t;', $observe),
 	'',
 	'an index that is emptied during inserts');
@@ -192,7 +163,7 @@ is_sound($node, 't', 'after it was emptied');
 
 # A concurrent build adds the rows that were inserted meanwhile, which splits leaves.
 create(3000);
-is(run_load(scaled(1), $write, 'REINDEX INDEX CONCURRENTLY t_idx'),
+is(run_load($node, scaled(1), $write, 'REINDEX INDEX CONCURRENTLY t_idx'),
 	'', 'concurrent builds during inserts');
 is_sound($node, 't', 'after the concurrent builds');
 

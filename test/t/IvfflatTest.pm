@@ -5,8 +5,9 @@ use strict;
 use warnings;
 use Exporter 'import';
 use HnswTest;
+use PostgreSQL::Test::Utils;
 use Test::More;
-our @EXPORT = qw(ivfflat_node is_sound leaves_of);
+our @EXPORT = qw(ivfflat_node is_sound leaves_of run_load);
 
 my $functions = q{
 -- Returns a point of the unit square. It is much faster than test_vector().
@@ -14,12 +15,13 @@ CREATE FUNCTION test_point(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL
 	RETURN ARRAY[hashint4(i) / 2 ^ 32 + 0.5, hashint4(-i) / 2 ^ 32 + 0.5]::vector;
 
 -- Compares searches of the index TABLE_idx with exact ones. `element` is its column or expression.
--- The queries are rows of the table. All rows are read for the first one.
+-- The queries are rows of the table. All rows that pass the condition are read for the first one.
 CREATE FUNCTION test_search(tbl text, element text, op text, nqueries int,
-	OUT recall numeric, OUT faults text) LANGUAGE plpgsql AS $$
+	condition text DEFAULT 'true', OUT recall numeric, OUT faults text) LANGUAGE plpgsql AS $$
 DECLARE
 	nearest text := format('SELECT array_agg(id), array_agg(d) FROM (SELECT id, %1$s %2$s $1 AS d
-		FROM %3$I ORDER BY 2 LIMIT $2) s WHERE d IS NOT NULL', element, op, tbl);
+		FROM %3$I WHERE %4$s ORDER BY 2 LIMIT $2) s WHERE d IS NOT NULL',
+		element, op, tbl, condition);
 	query record;
 	exact float8[];
 	found float8[];
@@ -47,6 +49,8 @@ BEGIN
 				THEN format('%s rows, not %s; ', cardinality(found), cardinality(exact))
 			WHEN (SELECT count(DISTINCT id) FROM unnest(found_ids) id) < cardinality(found)
 				THEN 'a row twice; '
+			WHEN size > 10 AND EXISTS (SELECT unnest(exact_ids) EXCEPT SELECT unnest(found_ids))
+				THEN 'other rows; '
 			WHEN found <> ARRAY(SELECT unnest(found) ORDER BY 1) THEN 'out of order; ' END)
 			INTO faults;
 		IF size = 10 THEN
@@ -69,16 +73,18 @@ sub ivfflat_node
 }
 
 # Tests that the index TABLE_idx is not corrupted, that a scan returns each row once and in order,
-# and that searches have a recall. Returns the recall.
+# and that searches have a recall. Returns the recall. `where` is the condition of the searches.
 sub is_sound
 {
 	my ($node, $table, $name, %options) = @_;
-	my %with = (element => 'v', op => '<->', recall => 0.95, queries => 10, set => '', %options);
+	my %defaults = (element => 'v', op => '<->', where => 'true', recall => 0.95, queries => 10);
+	my %with = (%defaults, set => '', %options);
 	my ($recall, $faults) = split /\|/, $node->safe_psql(
 		'postgres', qq{
 		SELECT FROM hnswc_check('${table}_idx', true);
 		$with{set};
-		SELECT * FROM test_search('$table', \$\$$with{element}\$\$, '$with{op}', $with{queries})}
+		SELECT * FROM test_search('$table', \$\$$with{element}\$\$, '$with{op}', $with{queries},
+			\$\$$with{where}\$\$)}
 	) =~ s/^\n//r, -1;
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 	ok($faults eq '' && $recall >= $with{recall}, "$name: ${faults}recall $recall");
@@ -93,6 +99,35 @@ sub leaves_of
 		'postgres',
 		"SELECT coalesce(details['nodes'][1]::int, jsonb_array_length(details['nodes']))
 			FROM hnswc_stats('${table}_idx', true)");
+}
+
+sub script
+{
+	my ($text) = @_;
+	my $file = PostgreSQL::Test::Utils::tempdir() . '/script.sql';
+	append_to_file($file, $text);
+	return $file;
+}
+
+# Repeats each script in a session of its own for some seconds. Returns their errors.
+sub run_load
+{
+	my ($node, $seconds, @scripts) = @_;
+	my @errors = ('') x @scripts;
+	my @sessions = map {
+		IPC::Run::start(
+			[
+				'pgbench', '-n', '-T', $seconds, '--random-seed', int(rand(1e9)), '-f',
+				script($scripts[$_]),
+				$node->connstr('postgres')
+			],
+			'>',
+			'/dev/null',
+			'2>',
+			\$errors[$_])
+	} 0 .. $#scripts;
+	IPC::Run::finish($_) foreach @sessions;
+	return join('', grep { !/setting random seed/ } map { split /^/ } @errors);
 }
 
 1;
