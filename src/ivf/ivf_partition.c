@@ -430,8 +430,8 @@ ivf_find_centroids(IvfStore *store, float *vectors, uint32 n, double total, doub
 {
 	size_t dims = store->ivf->dims;
 	uint32 *owners = palloc(n * sizeof(uint32));
-	IvfPartition all = divide(&(IvfEntries){store, .n = n, .vectors = vectors}, total, NULL, 0,
-							  IVF_ANY_NUMBER, length_limit, owners);
+	IvfEntries entries = {store, .format = &store->ivf->leaves, .n = n, .vectors = vectors};
+	IvfPartition all = divide(&entries, total, NULL, 0, IVF_ANY_NUMBER, length_limit, owners);
 	IvfPartition used = {.centroids = all.centroids};
 	bool *is_used = palloc0(all.k * sizeof(bool));
 
