@@ -230,6 +230,6 @@ inverted_bm25_count_rows(const Bm25Source *source, const Bm25Weights *weights, W
 	WordCounter counter = {.receiver.receiveSlot = count_row, .query = weights, .sum = sum};
 
 	if (source->predicate != NIL)
-		query->jointree->quals = (Node *) make_ands_explicit(copyObject(source->predicate));
+		query->jointree->quals = (Node *) make_ands_explicit(copyObjectImpl(source->predicate));
 	run_query(source->is_restricted ? linitial(QueryRewrite(query)) : query, &counter.receiver);
 }
