@@ -193,10 +193,11 @@ BEGIN
 		RAISE EXCEPTION 'extension "vector" has objects that hnswc does not have: %', names;
 	END IF;
 
-	-- objects that only hnswc has: their names begin with hnsw or contain int8vec or bm25, or they are for ranking, for arrays or for
-	-- inverted indexes. The others are those that pgvector 1.0 has and 0.8 does not.
+	-- objects that only hnswc has: their names begin with hnsw or contain int8vec or bm25, or they are for ranking, for arrays, for
+	-- key columns or for inverted indexes. The others are those that pgvector 1.0 has and 0.8 does not.
 	SELECT string_agg(type || ' ' || name, ', ') INTO names FROM matched WHERE old IS NULL AND name !~ '^(hnsw|mmr_rank)|int8vec|bm25|max_sim|<#>\(\w+\[\]'
-		AND name !~ '(^| USING )inverted$' AND name NOT IN ('vector_dims(sparsevec)', 'halfvec_sum(double precision[])');
+		AND name !~ '(^| USING )inverted$|^ivfflat_\w+_ops USING'
+		AND name NOT IN ('vector_dims(sparsevec)', 'halfvec_sum(double precision[])');
 	IF names IS NOT NULL THEN
 		RAISE EXCEPTION 'extension "vector" is missing these objects of pgvector: %', names;
 	END IF;

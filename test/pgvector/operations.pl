@@ -149,6 +149,15 @@ foreach my $guide (qw(MONITORING UPGRADING))
 is(sql(q{SELECT index FROM index_log WHERE index::text IN ('ours', 'theirs')}, 'guides'),
 	'ours', 'they log only our index');
 
+# The keyword guide works, too, including its hybrid search.
+sql('CREATE DATABASE keywords');
+sql('CREATE EXTENSION hnswc_pgvector CASCADE', 'keywords');
+my $keywords = join '', slurp_file("$root/docs/KEYWORDS.md") =~ /^```sql\n(.*?)^```/gms;
+like(
+	sql("$keywords EXPLAIN EXECUTE hybrid ('[3,1,2]', 'item 17')", 'keywords'),
+	qr/Index Scan using items_embedding_idx.*Index Scan using items_words_idx/s,
+	'a hybrid search uses both indexes');
+
 # 0.8.0 has the same objects as the later versions of 0.8.
 sql(q{UPDATE pg_extension SET extversion = '0.8.0' WHERE extname = 'vector' AND extversion ~ '^0.8';
 	ALTER EXTENSION vector UPDATE});
