@@ -21,7 +21,8 @@ LANGUAGE plpgsql AS $$
 DECLARE
 	search text := format('SELECT id, v <=> %s AS d FROM t WHERE %s ORDER BY 2 LIMIT %s',
 		query, condition, rows);
-	summary text := format('SELECT array_agg(d), count(DISTINCT id) FROM (%s) s', search);
+	summary text := format('WITH s AS MATERIALIZED (%s)
+		SELECT array_agg(d), (SELECT count(DISTINCT id) FROM s) FROM s', search);
 	plan text;
 	found record;
 	exact record;

@@ -29,11 +29,13 @@ count_of(const IncomingLinks *incoming, NodeId node)
 }
 
 /* Adds 1 or -1 to the count of a node. */
-static void
+static inline void
 change_count(IncomingLinks *incoming, NodeId node, int by)
 {
-	if (node < incoming->size && count_of(incoming, node) + by <= MAX_COUNT)
-		incoming->counts[node / 2] += by * (1 << (node % 2 * 4));
+	/* no branch on the count, because it is unpredictable */
+	if (node < incoming->size)
+		incoming->counts[node / 2] +=
+			by * ((count_of(incoming, node) + by <= MAX_COUNT) << (node % 2 * 4));
 }
 
 void
@@ -49,8 +51,11 @@ incoming_reset(IncomingLinks *incoming, uint64 size, int m)
 void
 incoming_count(IncomingLinks *incoming, const NodeId *links, int n)
 {
+	/* a copy, whose fields need not be read again after each store */
+	IncomingLinks local = *incoming;
+
 	for (int i = 0; i < n; i++)
-		change_count(incoming, links[i], 1);
+		change_count(&local, links[i], 1);
 }
 
 bool
