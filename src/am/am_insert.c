@@ -81,7 +81,7 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	row = row_values_create(index, &state->params);
 	left_out = row_values_read(row, heap_tid, values, isnull);
 	row->is_unchanged = indexUnchanged;
-	row->old_tid = old_version_find(heap, indexInfo, heap_tid);
+	row->old_tid = old_version_find(heap, state, indexInfo, heap_tid);
 	if (left_out != 0)
 		leave_out(&reader, heap, left_out);
 	if (left_out == 0 || state->stores_vectorless)

@@ -21,7 +21,7 @@
 typedef struct IndexState
 {
 	PageCache cache;       /* its locator is the key in the cache of states */
-	PageCache heap_cache;  /* of the table; empty until the index is scanned */
+	PageCache heap_cache;  /* of the table; empty until a scan or an UPDATE reads it */
 	PageCache toast_cache; /* likewise for its TOAST table */
 	uint64 uid;
 	IndexParams params;

@@ -14,11 +14,9 @@
 #include "postgres.h"
 
 #include "access/heapam.h"
-#include "access/tableam.h"
 #include "query/old_version.h"
 #include "query/running_plan.h"
 #include "storage/bufmgr.h"
-#include "utils/rel.h"
 
 /* In IndexInfo.ii_AmCache: the running query has no ResultRelInfo with this IndexInfo. */
 static ResultRelInfo no_target;
@@ -49,9 +47,9 @@ find_target(const IndexInfo *info)
  * what indexes store. Otherwise returns an invalid TID.
  */
 static ItemPointerData
-root_if_replaced(Relation heap, ItemPointerData old, ItemPointer tid)
+root_if_replaced(PageReader *heap, ItemPointerData old, ItemPointer tid)
 {
-	Buffer buffer = ReadBuffer(heap, ItemPointerGetBlockNumber(&old));
+	Buffer buffer = reader_pin(heap, ItemPointerGetBlockNumber(&old), PAGE_ANY);
 	Page page = BufferGetPage(buffer);
 	HeapTupleHeader tuple = NULL;
 	OffsetNumber roots[MaxHeapTuplesPerPage];
@@ -67,23 +65,25 @@ root_if_replaced(Relation heap, ItemPointerData old, ItemPointer tid)
 		heap_get_root_tuples(page, roots);
 		old.ip_posid = roots[old.ip_posid - 1];
 	}
-	UnlockReleaseBuffer(buffer);
+	LockBuffer(buffer, BUFFER_LOCK_UNLOCK);
+	reader_unpin(heap, buffer);
 	return old;
 }
 
 ItemPointerData
-old_version_find(Relation heap, IndexInfo *info, ItemPointer tid)
+old_version_find(Relation heap, IndexState *state, IndexInfo *info, ItemPointer tid)
 {
 	const ResultRelInfo *target;
 	const TupleTableSlot *slot;
+	PageReader pages;
 
 	if (info->ii_AmCache == NULL)
 		info->ii_AmCache = find_target(info);
 	target = info->ii_AmCache;
 	slot = target->ri_onConflict != NULL ? target->ri_onConflict->oc_Existing
 										 : target->ri_oldTupleSlot;
-	if (TupIsNull(slot) || !ItemPointerIsValid(&slot->tts_tid) ||
-		heap->rd_tableam != GetHeapamTableAmRoutine())
+	if (TupIsNull(slot) || !ItemPointerIsValid(&slot->tts_tid))
 		return (ItemPointerData){0};
-	return root_if_replaced(heap, slot->tts_tid, tid);
+	page_reader_init_table(&pages, heap, &state->heap_cache, state->cxt);
+	return pages.rel != NULL ? root_if_replaced(&pages, slot->tts_tid, tid) : (ItemPointerData){0};
 }

@@ -6,6 +6,7 @@
 
 #include "postgres.h"
 
+#include "index/state.h"
 #include "nodes/execnodes.h"
 
 /*
@@ -13,6 +14,7 @@
  * row `tid`; an invalid TID if there is none, or it is not known. Uses info->ii_AmCache. May take
  * the share lock of a page of the table, so the caller holds no page lock.
  */
-extern ItemPointerData old_version_find(Relation heap, IndexInfo *info, ItemPointer tid);
+extern ItemPointerData old_version_find(Relation heap, IndexState *state, IndexInfo *info,
+										ItemPointer tid);
 
 #endif /* HNSWC_OLD_VERSION_H */
