@@ -11,6 +11,7 @@ CREATE TABLE t (id int PRIMARY KEY, v vector(8));
 INSERT INTO t SELECT i, test_vector(i, 8) FROM generate_series(1, 2000) i;
 CREATE INDEX graph ON t USING hnsw (v vector_l2_ops) WITH (ef_search = 55);
 CREATE INDEX lists ON t USING ivfflat (v vector_l2_ops);
+CREATE INDEX ranges ON t USING ivfflat (id, v vector_l2_ops);
 CREATE TABLE parts (id int, v vector(8)) PARTITION BY LIST (id);
 CREATE TABLE part_1 PARTITION OF parts FOR VALUES IN (1);
 CREATE TABLE part_2 PARTITION OF parts FOR VALUES IN (2);

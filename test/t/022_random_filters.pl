@@ -32,6 +32,9 @@ $primary->safe_psql(
 	SELECT fill(1, 5000);
 	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops);
 	CREATE INDEX t_c ON t USING hnsw (v vector_cosine_ops) WITH (bits = 8, rerank = table);
+	CREATE INDEX t_gr ON t USING ivfflat (g, r, v vector_ip_ops);
+	CREATE INDEX t_nb ON t USING ivfflat (n, b, v vector_ip_ops) INCLUDE (g);
+	CREATE INDEX t_rv ON t USING ivfflat (r, v vector_ip_ops) WITH (rerank = index);
 	CREATE INDEX t_g ON t (g);
 	CREATE INDEX t_r ON t (r);
 	CREATE INDEX t_b ON t USING brin (b) WITH (pages_per_range = 1);
@@ -40,7 +43,7 @@ $primary->safe_psql(
 	VACUUM ANALYZE t;
 	-- what is wrong with the answer to a query; nothing if it is as it has to be
 	CREATE FUNCTION wrong(condition text, operator text, q int, k int, OUT filtered bool,
-		OUT measured bool, OUT missed int, OUT fault text)
+		OUT measured bool, OUT keyed bool, OUT missed int, OUT fault text)
 		LANGUAGE plpgsql AS $$
 	DECLARE
 		sql text := format('SELECT id, v %1$s test_vector(%2$s, 16) AS d FROM t WHERE %3$s
@@ -54,8 +57,10 @@ $primary->safe_psql(
 		rows int;
 	BEGIN
 		filtered := false;
+		keyed := false;
 		FOR line IN EXECUTE 'EXPLAIN ' || sql LOOP
 			filtered := filtered OR line ~ 'Filtered Vector Scan';
+			keyed := keyed OR line ~ 'using t_(gr|nb|rv) ';
 		END LOOP;
 		EXECUTE format('SELECT array_agg(id), array_agg(d) FROM (%s) s', sql) INTO ids, found;
 		SELECT strategy = 'bitmap' INTO measured FROM hnswc_last_scan();
@@ -103,33 +108,37 @@ sub condition
 sub try_filters
 {
 	my ($node, $when) = @_;
+	# the indexes with key columns are those for inner products
+	my @operators = ((map { pick('<->', '<=>') } 1 .. $queries), ('<#>') x ($queries / 2));
 	my @lines = map {
 		sprintf(
 			'SELECT %s, w.* FROM wrong(%s, %s, %d, %d) w;',
 			(map { my $text = $_; $text =~ s/'/''/g; "'$text'" } $_, $_),
-			pick("'<->'", "'<=>'"),
+			"'${\shift @operators}'",
 			int(rand(100000)), pick(1, 5, 10, 40, 300))
 		}
-		map { condition() } 1 .. $queries;
+		map { condition() } @operators;
 	my $answers = $node->safe_psql(
 		'postgres',
 		join("\n",
 			'SET enable_seqscan = off; SET enable_sort = off;',
 			pick('', q{SET work_mem = '64kB';}),
 			@lines));
-	my ($filtered, $measured, $missed, $faults) = (0, 0, 0, '');
+	my ($filtered, $measured, $keyed, $missed, $faults) = (0, 0, 0, 0, '');
 	foreach my $line (split /\n/, $answers)
 	{
-		my ($condition, $is_filtered, $is_measured, $n, $fault) = split /\|/, $line;
+		my ($condition, $is_filtered, $is_measured, $is_keyed, $n, $fault) = split /\|/, $line;
 		$filtered += $is_filtered eq 't';
 		$measured += $is_filtered eq 't' && $is_measured eq 't';
+		$keyed += $is_keyed eq 't';
 		$missed += $n;
 		$faults .= "$condition: $fault\n" if defined $fault && $fault ne '';
 	}
-	is($faults, '', "$when: $queries filters");
+	is($faults, '', "$when: " . @lines . ' filters');
 	note(     "$when: $filtered by filtered scans, $measured of them measured; "
 			. "$missed rows were not the nearest");
 	cmp_ok($measured, '>=', $queries / 8, "$when: many filters used a bitmap");
+	cmp_ok($keyed, '>=', $queries / 10, "$when: $keyed filters used key columns");
 }
 
 try_filters($primary, 'as built');
@@ -154,9 +163,8 @@ try_filters($primary, 'after a vacuum');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 try_filters($standby, 'on the standby after all that');
 is( $primary->safe_psql(
-		'postgres',
-		q{SELECT count(*) FROM (SELECT hnswc_check('t_v', true), hnswc_check('t_c', true)) s}),
-	'1',
+		'postgres', q{SELECT count(*) FROM hnswc_indexes(), hnswc_check(index, true)}),
+	'5',
 	'hnswc_check() finds no corruption');
 
 done_testing();

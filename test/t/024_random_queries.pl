@@ -69,6 +69,7 @@ foreach my $table (qw(item part secret))
 		CREATE INDEX ON item USING hnsw (u vector_cosine_ops) WITH (bits = 32);
 		CREATE INDEX ON item USING hnsw (w vector_l2_ops) WITH (bits = 32);
 		CREATE INDEX ON item USING hnsw (w vector_cosine_ops) WITH (bits = 32);
+		CREATE INDEX ON item USING ivfflat (kind, n, w vector_cosine_ops);
 		CREATE INDEX ON item USING hnsw (h halfvec_l2_ops) WITH (bits = 32);
 		CREATE INDEX ON item USING hnsw (s sparsevec_l2_ops);
 		CREATE INDEX ON item USING hnsw (b bit_hamming_ops);
@@ -76,8 +77,11 @@ foreach my $table (qw(item part secret))
 		CREATE INDEX item_some ON item USING hnsw (v vector_l2_ops) WITH (bits = 32)
 			WHERE kind < 3;"
 		: '';
-	$node->safe_psql('postgres',
-		"CREATE INDEX ON $table USING hnsw (v vector_l2_ops) WITH (bits = 32); $and_ip");
+	$node->safe_psql(
+		'postgres',
+		"CREATE INDEX ON $table USING hnsw (v vector_l2_ops) WITH (bits = 32); $and_ip
+		CREATE INDEX ON $table USING ivfflat (kind, id, v);
+		CREATE INDEX ON $table USING ivfflat (id, v)");
 }
 foreach my $column (qw(v u h s b))
 {
@@ -175,6 +179,7 @@ $node->safe_psql(
 		WITH (bits = 8, rerank = table);
 	CREATE INDEX ON guarded USING hnsw ((guard(id, v)::vector($dims)) vector_l1_ops)
 		WHERE id % 2 = 1;
+	CREATE INDEX ON guarded USING ivfflat (n, (guard(id, v)::vector($dims)));
 	CREATE INDEX ON guarded (kind);
 	CREATE INDEX ON guarded (n) WHERE id % 2 = 1;
 	ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
@@ -266,8 +271,8 @@ sub run_batch
 		$query->{settings} = settings();
 		# PostgreSQL 15's own partitionwise join can fail or be wrong if a sort key has columns of
 		# several tables. The form "own" shows when that happens.
-		$query->{has_own} = "$query->{settings} $query->{text}" =~
-			/wise_join = on.*JOIN part.*ORDER BY.*\(other/s;
+		$query->{has_own} =
+			"$query->{settings} $query->{text}" =~ /wise_join = on.*JOIN part.*ORDER BY.*\(other/s;
 		$scripts[ $n % @sessions ] .=
 			  "$query->{settings}\n"
 			. statements($n, $query, 'index')
@@ -337,7 +342,7 @@ sub difference
 	return;
 }
 
-my ($compared, $by_index, $by_shards, $repeated, $failed) = (0) x 5;
+my ($compared, $by_index, $by_keys, $by_shards, $repeated, $failed) = (0) x 6;
 my (%kind_by_index, %errors);
 while ($compared < $queries)
 {
@@ -346,6 +351,7 @@ while ($compared < $queries)
 		my $plan = "@{$query->{plan}[0]}";
 		$compared++;
 		$by_index++, $kind_by_index{ $query->{kind} }++ if $plan =~ /Order By: /;
+		$by_keys++ if $plan =~ /_(id_v|n_w|n_guard)_idx/;
 		$by_shards++ if $plan =~ /Relations: Aggregate on \(spread/ && $query->{text} !~ /GROUP BY/;
 		$repeated++ if @{ $query->{hidden} } > 1;
 		$errors{$_} = $query->{text} foreach grep { /^ERROR/ } map { @$_ } @{ $query->{hidden} };
@@ -362,6 +368,7 @@ is($failed, 0, "seed $seed: all results agree");
 cmp_ok($by_index, '>', $queries / 4, "$by_index of $queries queries use an index");
 cmp_ok($kind_by_index{$_}, '>', $queries / 100, "$kind_by_index{$_} $_ queries use an index")
 	foreach qw(scored grouped similar composed correlated recursive);
+cmp_ok($by_keys, '>', $queries / 50, "$by_keys queries use the key columns of ivfflat");
 cmp_ok($by_shards, '>', $queries / 200, "shards answer $by_shards queries")
 	unless beside_pgvector();
 cmp_ok($repeated, '>', $queries / 50, "$repeated queries run seven times");

@@ -38,6 +38,8 @@ sql(qq{CREATE SCHEMA $_; SET search_path = $_, public;
 sql(q{CREATE INDEX ON indexed.graph USING hnsw (v vector_l2_ops);
 	CREATE INDEX ON indexed.early USING hnsw (v vector_l2_ops);
 	CREATE INDEX ON indexed.lists USING ivfflat (v vector_l2_ops);
+	CREATE INDEX ON indexed.lists USING ivfflat (kind, v vector_l2_ops);
+	CREATE INDEX ON indexed.late USING ivfflat (doc, v vector_l2_ops);
 	CREATE INDEX ON indexed.late USING ivfflat (v vector_l2_ops)});
 sql("UPDATE $_ SET n = 1 WHERE id % 5 = 0; DELETE FROM $_ WHERE id % 31 = 0")
 	foreach glob '{indexed,plain}.{graph,lists,parted}';

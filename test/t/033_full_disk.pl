@@ -68,8 +68,10 @@ sub fails_soon
 
 sub is_whole
 {
-	my ($what, @tables) = @_;
-	is(rows_match($node, $_, '<->'), '0 missed, 0 too many, 0 twice', "$what: $_") foreach @tables;
+	my ($what, $table, @condition) = @_;
+	is( rows_match($node, $table, '<->', @condition),
+		'0 missed, 0 too many, 0 twice',
+		"$what: $table");
 }
 
 ### Build
@@ -192,12 +194,9 @@ foreach my $rerank ('table', 'index')
 ### ivfflat
 
 # The index is larger than the table, and each split needs many pages.
-my $lists =
-	q{CREATE INDEX w_idx ON w USING ivfflat (v) INCLUDE (id) WITH (bits = 8, rerank = index)};
 $node->safe_psql(
 	'postgres', q{
 	CREATE TABLE w (id int, v vector(32));
-	INSERT INTO w SELECT i, test_vector(i, 32) FROM generate_series(1, 16500) i;
 	CREATE PROCEDURE fill_lists(from_id int, to_id int) LANGUAGE plpgsql AS $$
 	BEGIN
 		FOR i IN from_id .. to_id BY 20 LOOP
@@ -206,27 +205,41 @@ $node->safe_psql(
 		END LOOP;
 	END $$;
 });
-fails_soon("ivfflat, $_ workers", "ALTER TABLE w SET (parallel_workers = $_); $lists") foreach 0, 1;
-$node->safe_psql('postgres', "DELETE FROM w WHERE id > 9000; VACUUM w; $lists");
-foreach my $try (1 .. 3)
+foreach my $case ([ 'ivfflat', '(v) INCLUDE (id)', 'true' ], [ 'key columns', '(id, v)', 'id > 0' ])
 {
-	fails_soon("ivfflat, inserts $try", "CALL fill_lists($try * 100000, $try * 100000 + 90000)");
-	is_whole("ivfflat, after inserts $try", 'w');
-}
-cmp_ok(
-	$node->safe_psql('postgres', q{SELECT pg_relation_size('w_idx')}),
-	'>=',
-	$limit - 8192,
-	'ivfflat: the disk is full');
+	my ($name, $columns, $condition) = @$case;
+	my $lists = "CREATE INDEX w_idx ON w USING ivfflat $columns WITH (bits = 8, rerank = index)";
 
-# VACUUM removes rows without any free space. It may lack the space to merge leaves.
-$node->psql('postgres', 'DELETE FROM w WHERE id % 10 > 0; VACUUM w', stderr => \$err);
-like($err, qr/^$|$full/, 'ivfflat: VACUUM ends');
-is_whole('ivfflat, after VACUUM', 'w');
-is($node->psql('postgres', 'CALL fill_lists(500000, 502000)', stderr => \$err),
-	0, 'ivfflat: inserts reuse the space that VACUUM has freed')
-	or diag($err);
-is_whole('ivfflat, after inserts into free slots', 'w');
+	$node->safe_psql(
+		'postgres', 'DROP INDEX IF EXISTS w_idx; TRUNCATE w;
+		INSERT INTO w SELECT i, test_vector(i, 32) FROM generate_series(1, 16500) i');
+	fails_soon("$name, 0 workers", "ALTER TABLE w SET (parallel_workers = 0); $lists");
+	# with key columns, workers write their sorted rows to temporary files
+	fails_soon(
+		"$name, 1 worker",
+		"ALTER TABLE w SET (parallel_workers = 1); $lists",
+		$name eq 'ivfflat' ? $full : qr/could not write to file .*pgsql_tmp/);
+	$node->safe_psql('postgres', "DELETE FROM w WHERE id > 9000; VACUUM w; $lists");
+	foreach my $try (1 .. 3)
+	{
+		fails_soon("$name, inserts $try", "CALL fill_lists($try * 100000, $try * 100000 + 90000)");
+		is_whole("$name, after inserts $try", 'w', $condition);
+	}
+	cmp_ok(
+		$node->safe_psql('postgres', q{SELECT pg_relation_size('w_idx')}),
+		'>=',
+		$limit - 8192,
+		"$name: the disk is full");
+
+	# VACUUM removes rows without any free space. It may lack the space to merge leaves.
+	$node->psql('postgres', 'DELETE FROM w WHERE id % 10 > 0; VACUUM w', stderr => \$err);
+	like($err, qr/^$|$full/, "$name: VACUUM ends");
+	is_whole("$name, after VACUUM", 'w', $condition);
+	is($node->psql('postgres', 'CALL fill_lists(500000, 502000)', stderr => \$err),
+		0, "$name: inserts reuse the space that VACUUM has freed")
+		or diag($err);
+	is_whole("$name, after inserts into free slots", 'w', $condition);
+}
 
 # VACUUM has no room to renew the leaves of an index that has grown by inserts.
 $node->safe_psql(

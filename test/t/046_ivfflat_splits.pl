@@ -154,7 +154,8 @@ foreach my $index ('(v)', '(v) INCLUDE (id) WITH (bits = 2, rerank = index)')
 # The tree becomes empty and gets a first row again, many times.
 create(0);
 is( run_load(
-		$node, scaled(1), (insert(300) . ';SELECT pg_sleep(0.02);') x 2,
+		$node, scaled(1),
+		(insert(300) . ';SELECT pg_sleep(0.02);') x 2,
 		'DELETE FROM t; VACUUM t;', $observe),
 	'',
 	'an index that is emptied during inserts');

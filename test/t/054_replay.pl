@@ -30,7 +30,8 @@ my @indexes = (
 	[ 't_cosine', '<=>' ],
 	[ 't_ip', '<#>' ],
 	[ 't_wide', '<->', widened('v') ],
-	[ 't_lists', '<->', 'v::halfvec(16)' ]);
+	[ 't_lists', '<->', 'v::halfvec(16)' ],
+	[ 't_keys', '<=>', 'v::halfvec(16)', 'WHERE id % 100 >= 0' ]);
 $primary->safe_psql(
 	'postgres', q{
 	CREATE TABLE t (id serial, v vector(16));
@@ -45,6 +46,7 @@ $primary->safe_psql(
 		WITH (rerank = table, m = 6, ef_construction = 16);
 	CREATE INDEX t_lists ON t USING ivfflat ((v::halfvec(16)) halfvec_l2_ops) INCLUDE (id)
 		WITH (rerank = index);
+	CREATE INDEX t_keys ON t USING ivfflat ((id % 100), (v::halfvec(16)) halfvec_cosine_ops);
 });
 $primary->safe_psql(
 	'postgres', "CREATE INDEX t_wide ON t USING hnsw ((${\widened('v')}) vector_l2_ops)
@@ -69,13 +71,15 @@ sub sound
 	cmp_ok($rows, '>', 1000, "$when: the table has rows: $rows");
 	foreach my $index (@indexes)
 	{
-		my ($name, $operator, $element) = (@$index, 'v');
+		my ($name, $operator, $element, $where) = @$index;
+		$element //= 'v';
+		$where //= '';
 		is($node->safe_psql('postgres', "SELECT heap_rows FROM hnswc_check('$name', true)"),
 			$rows, "$when: $name has no corruption");
 		is( $node->safe_psql(
 				'postgres', "SET enable_seqscan = off; SET enable_sort = off;
 			SELECT count(DISTINCT id), count(*)
-				FROM (SELECT id FROM t
+				FROM (SELECT id FROM t $where
 				ORDER BY $element $operator (SELECT $element FROM test_vector(1, 16) v)) s"
 			),
 			"$rows|$rows",
@@ -141,6 +145,9 @@ SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id
 	FROM (SELECT id FROM t ORDER BY v::halfvec(16) <-> test_vector(4, 16)::halfvec) s;
 SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int
 	FROM (SELECT id FROM t ORDER BY ${\widened('v')} <-> test_vector(5, 256)) s;
+SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int
+	FROM (SELECT id FROM t WHERE id % 100 >= 0
+		ORDER BY v::halfvec(16) <=> test_vector(6, 16)::halfvec) s;
 COMMIT;
 });
 my $check =

@@ -28,7 +28,8 @@ sub insert
 
 sql(qq{CREATE EXTENSION pg_walinspect;
 	CREATE TABLE t (id int, v vector(2)) WITH (vacuum_truncate = off);
-	CREATE INDEX t_idx ON t USING ivfflat (v) INCLUDE (id) WITH (rerank = index)});
+	CREATE INDEX t_idx ON t USING ivfflat (v) INCLUDE (id) WITH (rerank = index);
+	CREATE INDEX t_keys ON t USING ivfflat (id, v vector_cosine_ops)});
 $primary->backup('base');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($primary, 'base', has_streaming => 1);
@@ -42,13 +43,13 @@ sql(insert(1, 3000));
 my $end = $primary->lsn('flush');
 
 # All steps that move a segment change the meta page and another one.
-my $node = sql(q{SELECT pg_relation_filenode('t_idx')});
+my $nodes = sql(q{SELECT pg_relation_filenode('t_idx'), pg_relation_filenode('t_keys')});
 my @steps = split /\n/, sql(
 	qq{SELECT start_lsn FROM pg_get_wal_records_info('$start', '$end')
-	WHERE block_ref ~ '/$node fork main blk 0\\M' AND block_ref ~ 'blkref #1'
+	WHERE block_ref ~ '/($nodes) fork main blk 0\\M' AND block_ref ~ 'blkref #1'
 	ORDER BY start_lsn});
-cmp_ok(scalar(@steps), '>', 50, 'the WAL has steps of splits and merges');
-foreach my $lsn (grep { rand(@steps) < scaled(6) } @steps)
+cmp_ok(scalar(@steps), '>', 100, 'the WAL has steps of splits and merges');
+foreach my $lsn (grep { rand(@steps) < scaled(12) } @steps)
 {
 	$standby->append_conf('postgresql.conf', "recovery_target_lsn = '$lsn'");
 	$standby->start;
@@ -57,9 +58,12 @@ foreach my $lsn (grep { rand(@steps) < scaled(6) } @steps)
 	is( $standby->safe_psql(
 			'postgres', q{SET enable_sort = off;
 			SELECT heap_rows = (SELECT count(*) FROM (SELECT FROM t ORDER BY v <-> '[0,0]') s)
-			FROM hnswc_check('t_idx', true)}),
-		't',
-		"the index is sound at $lsn");
+			FROM hnswc_check('t_idx', true);
+			SELECT heap_rows = (SELECT count(*)
+				FROM (SELECT FROM t WHERE id > 0 ORDER BY v <=> '[1,1]') s)
+			FROM hnswc_check('t_keys', true)}),
+		"t\nt",
+		"the indexes are sound at $lsn");
 	$standby->stop;
 }
 $standby->append_conf('postgresql.conf', "recovery_target_lsn = ''");
@@ -82,12 +86,18 @@ sub open_cursor
 
 # Splits cause no conflict, although they reuse the segments of the cursor's leaves.
 my @fetched = open_cursor();
+my @in_range = $cursor->query_safe(
+	q{DECLARE k CURSOR FOR SELECT id FROM t WHERE id > 1000 ORDER BY v <=> '[1,1]' LIMIT 3000;
+	FETCH k});
 foreach my $round (1 .. 3)
 {
-	sql(insert(3000 * $round + 1, 3000 * $round + 3000));
+	sql(insert(3000 * $round + 1, 3000 * $round + 3000) =~ s/SELECT i,/SELECT i % 3000 + 1,/r);
 	catch_up();
 	push @fetched, split /\n/, $cursor->query_safe('FETCH 500 FROM c');
+	push @in_range, split /\n/, $cursor->query_safe('FETCH 500 FROM k');
 }
+push @in_range, split /\n/, $cursor->query_safe('FETCH ALL FROM k');
+is_deeply([ sort { $a <=> $b } @in_range ], [ 1001 .. 3000 ], 'a range of keys has each row once');
 push @fetched, split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT');
 is_deeply([ sort { $a <=> $b } @fetched ], [ 1 .. 3000 ], 'a cursor has each row once');
 
@@ -118,5 +128,7 @@ is($standby->safe_psql('postgres', q{SELECT index_rows FROM hnswc_check('t_idx')
 	109, 'the standby has lost the rows that VACUUM has removed');
 $standby->safe_psql('postgres', insert(1001, 3000));
 is_sound($standby, 't', 'after the promotion');
+$standby->safe_psql('postgres', 'DROP INDEX t_idx; ALTER INDEX t_keys RENAME TO t_idx');
+is_sound($standby, 't', 'with a key column', op => '<=>', where => 'id > 450');
 
 done_testing();

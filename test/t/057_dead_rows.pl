@@ -37,11 +37,13 @@ my %indexes = (
 	graph_exact => 'hnsw (v vector_l2_ops) WITH (bits = 32)',
 	lists => 'ivfflat (v)',
 	lists_index => 'ivfflat (v) WITH (rerank = index)',
+	lists_keys => 'ivfflat (id, v)',
 	terms => 'inverted ((v::sparsevec(2)) sparsevec_cosine_ops)');
 my @tables = sort keys %indexes;
 
 sub operator_of { return $_[0] eq 'terms' ? '::sparsevec(2) <=>' : '<->'; }
 sub order_of { return "ORDER BY v ${\operator_of($_[0])} '[0.5,0.5]'::vector"; }
+sub condition_of { return $_[0] eq 'lists_keys' ? 'id > 0' : 'true'; }
 
 # Pages have so much free space that they are not pruned, which would be a conflict with recovery.
 sql(qq{CREATE TABLE $_ (id int, hits int, v vector(2))
@@ -55,14 +57,14 @@ sql(qq{CREATE TABLE $_ (id int, hits int, v vector(2))
 sub nearest
 {
 	my ($table, $limit, $filter) = @_;
-	$filter //= 'true';
+	$filter //= condition_of($table);
 	return "ARRAY(SELECT id FROM $table WHERE $filter ${\order_of($table)} LIMIT $limit)";
 }
 
 sub has_all_rows
 {
 	my ($node, $table, $name) = @_;
-	is( rows_match($node, $table, operator_of($table)),
+	is( rows_match($node, $table, operator_of($table), condition_of($table)),
 		'0 missed, 0 too many, 0 twice',
 		"$table: $name");
 	return;
@@ -185,7 +187,8 @@ foreach my $table (@tables)
 		DELETE FROM $table WHERE id > 4");
 	$cursor->query_safe(
 		"BEGIN; SET hnsw.iterative_scan = relaxed_order; SET ivfflat.iterative_scan = relaxed_order;
-		DECLARE c CURSOR FOR SELECT id FROM $table ${\order_of($table)}; FETCH c");
+		DECLARE c CURSOR FOR SELECT id FROM $table WHERE ${\condition_of($table)}
+			${\order_of($table)}; FETCH c");
 	sql("VACUUM $table;
 		INSERT INTO $table SELECT i, 0, test_point(i % 4) FROM generate_series(5, 200) i");
 	is(scalar(split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT')),

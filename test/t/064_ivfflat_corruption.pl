@@ -30,6 +30,8 @@ sub path_of
 
 # The file that is being changed.
 my $file = HnswPages->new(path_of('original_idx'));
+# The size of its keys.
+my $key_size = 0;
 
 use constant STREAM => HnswPages::BLOCK - HnswPages::HEADER - 8;
 
@@ -49,17 +51,23 @@ sub layout
 	my ($block) = @_;
 	my $class = $file->segment($block, 'size_class');
 	my $pages = $class < 3 ? $class + 1 : (4 + ($class - 3) % 4) << int(($class - 3) / 4);
-	my ($included, $target, $vector) =
-		$file->segment($block, 'level') > 0 ? (0, 8, 0) : (5, 6, $file->{vector_size});
+	my $bound = $key_size > 0 ? $key_size + 6 : 0;
+	my ($included, $key, $target, $vector) =
+		$file->segment($block, 'level') > 0
+		? (0, $bound, 8, 0)
+		: (5, $key_size, 6, $file->{vector_size});
+	my $has_codes = $key_size == 0 || $vector > 0;
 	for (my $slots = 768;; $slots--)
 	{
 		my $nblocks = int(($slots + 31) / 32);
-		my %at = (codes => 224 + 32 * 4);
+		my %at = (bound => 224 + $has_codes * 32 * 4);
+		$at{codes} = $at{bound} + $bound;
 		$at{adds} = $at{codes} + 32 * 4;
-		$at{included} = $at{codes} + $nblocks * 32 * (4 + 8);
-		$at{targets} = 24 * int(($at{included} + $nblocks * 32 * $included + 23) / 24);
+		$at{included} = $at{codes} + $has_codes * $nblocks * 32 * (4 + 8);
+		$at{keys} = $at{included} + $nblocks * 32 * $included;
+		$at{targets} = 24 * int(($at{keys} + $slots * $key + 23) / 24);
 		$at{further} = $at{targets} + $slots * $target;
-		$at{vectors} = $at{further} + $slots * (8 + 4 * 7);
+		$at{vectors} = $at{further} + $has_codes * $slots * (8 + 4 * 7);
 		return \%at if $at{vectors} + $slots * $vector <= $pages * STREAM;
 	}
 }
@@ -332,6 +340,77 @@ foreach my $case (
 }
 
 $file->try_changes($node, 'USING ivfflat (v) INCLUDE (id) WITH (rerank = index)', @cases);
+
+### Key columns
+
+my $ordered = 'USING ivfflat (id, v) INCLUDE (id) WITH (rerank = index)';
+$node->safe_psql('postgres',
+		  'DROP TABLE '
+		. join(', ', map { "t$_" } keys @cases)
+		. "; CREATE INDEX ordered ON original $ordered; CHECKPOINT");
+($file, $key_size, @cases) = (HnswPages->new(path_of('ordered')), 6);
+$root = $file->meta('root');
+# a build writes the children in the order of their keys
+($other, $leaf) = map { part($root, 'targets', 8 * $_, 'L') } 1, 2;
+$statements{scan} =~ s/ORDER/WHERE id IS NOT NULL ORDER/;
+$statements{insert} =~ s/SELECT i,/SELECT i % 1900,/;
+
+# Returns the bytes of a key: the kind of row, the null byte, and the id without its sign.
+sub key_of { return pack('CCN', 1, 0, $_[0] + 2**31); }
+
+my $outside = 'A key of list N is outside the range that its parent gives it.';
+add_case(
+	'key columns in an earlier format',
+	sub { $file->meta('version', 7) },
+	'check scan insert' => 'block 0: Field "version" is 7, but must be 10.');
+add_case(
+	'the key of another row',
+	sub { part($leaf, 'keys', 0, 'a6', part($leaf, 'keys', 6, 'a6')) },
+	check => "block $leaf: The key in slot 0 differs from that of row ROW.");
+add_case(
+	'a key beyond its leaf',
+	sub { part($leaf, 'keys', 0, 'a6', key_of(1900)) },
+	check => "block $leaf: $outside");
+add_case(
+	'keys before their leaf',
+	sub { part($leaf, 'keys', 0, 'a1800', key_of(-1000) x 300) },
+	check => "block $leaf: $outside",
+	insert => 'block 0: A list has keys that are repeated, or outside its range.');
+add_case(
+	'the kind of a row',
+	sub { part($leaf, 'keys', 0, 'C', 4) },
+	check => "block $leaf: Field \"kind of row\" is 4, but must be between 1 and 3.");
+add_case(
+	'the bound of a leaf',
+	sub { part($leaf, 'bound', 0, 'a6', key_of(0)) },
+	check => "block $leaf: $outside");
+add_case(
+	'the bound of a child',
+	sub { part($root, 'keys', 2 * 12, 'a6', part($leaf, 'keys', 6, 'a6')) },
+	check => "block $leaf: $outside");
+add_case(
+	'two children with one bound',
+	sub { part($root, 'keys', 2 * 12, 'a12', part($root, 'keys', 12, 'a12')) },
+	check => "BLOCK: $outside");
+add_case(
+	'two centroids with one number',
+	sub { $file->segment($leaf, 'centroid', 7) },
+	check => 'BLOCK: Centroid N differs from that of another leaf with this number.');
+add_case(
+	'an inner list without bounds',
+	sub { $file->segment($root, 'live', '') },
+	'scan insert' => "block $root: The inner list has no entries.");
+add_case(
+	'the id of a leaf in a range',
+	sub { $file->segment($leaf, 'id', 999) },
+	'check scan insert vacuum' => "block $leaf: The segment belongs to list 999, expected N.");
+add_case(
+	'the id of a root with bounds',
+	sub { $file->meta('root_id', 999) },
+	$all => "block $root: The segment belongs to list N, expected 999.");
+$file->try_changes($node, $ordered, @cases);
+
+### The table
 
 # VACUUM reads the vectors of rows that splits have moved.
 $node->safe_psql(

@@ -23,9 +23,11 @@ $node->safe_psql(
 	CREATE FUNCTION gap_end() RETURNS text AS '$library' LANGUAGE C;
 	CREATE TABLE keyed AS SELECT i AS id, ARRAY[i]::vector(1) AS v FROM generate_series(1, 100) i;
 	CREATE TABLE included AS TABLE keyed;
+	CREATE TABLE ordered AS TABLE keyed;
 	CREATE TABLE arrays (v vector(64)[]);
 	CREATE INDEX ON keyed USING hnsw (id, v vector_l2_ops);
 	CREATE INDEX ON included USING ivfflat (v) INCLUDE (id);
+	CREATE INDEX ON ordered USING ivfflat (id, v);
 	CREATE INDEX ON arrays USING ivfflat (v);
 	CREATE UNLOGGED TABLE given (ids int[], vectors vector[]);
 	ALTER TABLE given ALTER ids SET STORAGE EXTERNAL, ALTER vectors SET STORAGE EXTERNAL;
@@ -34,6 +36,7 @@ $node->safe_psql(
 	CREATE UNLOGGED TABLE ivfflat AS SELECT i AS id,
 		ARRAY[hashint4(i), hashint4(-i), hashint4(i * 7), hashint4(i * -7)]::vector(4) AS v
 		FROM generate_series(1, 200000) i;
+	CREATE UNLOGGED TABLE ivfflat_keys AS TABLE ivfflat;
 	CREATE UNLOGGED TABLE inverted AS SELECT id, v::sparsevec(4) FROM ivfflat;
 	CREATE UNLOGGED TABLE hnsw AS TABLE ivfflat LIMIT 20000});
 
@@ -58,6 +61,7 @@ sub is_interruptible
 my $in_list = q{WHERE id = ANY ((SELECT ids FROM given)::int[]) ORDER BY v <-> '[0]' LIMIT 1};
 is_interruptible('numbers of a sparsevec', 'SELECT array_fill(0e-16000, ARRAY[10000])::sparsevec');
 is_interruptible('values of a key column', "SELECT FROM keyed $in_list");
+is_interruptible('values of an ordered key column', "SELECT FROM ordered $in_list");
 is_interruptible('values of an included column', "SELECT FROM included $in_list");
 is_interruptible('vectors of a query',
 	'SELECT FROM arrays ORDER BY v <#> (SELECT vectors FROM given) LIMIT 1');
@@ -71,15 +75,17 @@ my $ten = q{<-> '[0,0,0,0]' LIMIT 10};
 my %kinds = (
 	hnsw => [ '(v vector_l2_ops) WITH (m = 4, ef_construction = 16)', $ten ],
 	ivfflat => [ '(v vector_l2_ops) WITH (lists = 100)', $ten ],
+	ivfflat_keys => [ '(id, v)', q{<-> '[0,0,0,0]' LIMIT 30000}, 'WHERE id > 0' ],
 	inverted => [ '(v)', q{<#> '{1:1,2:1,3:1,4:1}/4' LIMIT 30000} ]);
 foreach my $kind (sort keys %kinds)
 {
-	my ($definition, $nearest) = @{ $kinds{$kind} };
+	my ($definition, $nearest, $where) = (@{ $kinds{$kind} }, '');
+	my $method = $kind =~ s/_keys//r;
 	is_interruptible(
 		"$kind: a build",
-		"CREATE INDEX i ON $kind USING $kind $definition",
+		"CREATE INDEX i ON $kind USING $method $definition",
 		'DROP INDEX IF EXISTS i');
-	is_interruptible("$kind: a wide search", "SELECT FROM $kind ORDER BY v $nearest", $wide);
+	is_interruptible("$kind: a wide search", "SELECT FROM $kind $where ORDER BY v $nearest", $wide);
 	is_interruptible("$kind: hnswc_check()", "SELECT hnswc_check('i')");
 	is_interruptible(
 		"$kind: VACUUM",

@@ -1,5 +1,5 @@
-# After VACUUM, the file of an index has no code, copy or centroid of a deleted row: also while
-# older scans run, after a crash, on a standby, and if free space still has such bytes.
+# After VACUUM, the file of an index has no code, copy, centroid or ordered key of a deleted row:
+# also while older scans run, after a crash, on a standby, and if free space still has such bytes.
 use strict;
 use warnings;
 use FindBin;
@@ -109,14 +109,16 @@ sub graph_codes
 }
 
 # Returns the segments of an ivfflat index with 4 bits: their block, their stream, and for each slot
-# a hash of its parts. See docs/FORMAT.md.
+# a hash of its parts. See docs/FORMAT.md. With a key column, which is a uuid, they are only leaves.
 sub segments
 {
 	my ($file) = @_;
-	my ($code, $further, $start) = ($DIMS / 8, 8 + $DIMS / 8 * 3, 224 + 4 * $DIMS);
+	my ($key, $bound) = $file->meta('version') == 10 ? (18, 24) : (0, 0);
+	my ($code, $further, $start) = ($DIMS / 8, 8 + $DIMS / 8 * 3, 224 + 4 * $DIMS + $bound);
 	my @segments;
 	foreach my $block ($file->pages_of(HnswPages::SEGMENT))
 	{
+		next if $key > 0 && $file->segment($block, 'level') > 0;
 		my $class = $file->segment($block, 'size_class');
 		my $pages = $class < 3 ? $class + 1 : (4 + ($class - 3) % 4) << int(($class - 3) / 4);
 		my $stream = stream_of($file, $block .. $block + $pages - 1);
@@ -126,7 +128,8 @@ sub segments
 		do
 		{
 			$nslots--;
-			$targets = 24 * int(($start + int(($nslots + 31) / 32) * 32 * ($code + 8) + 23) / 24);
+			my $keys = $start + int(($nslots + 31) / 32) * 32 * ($code + 8);
+			$targets = 24 * int(($keys + $nslots * $key + 23) / 24);
 		} while ($targets + $nslots * ($target + $further + $vector) > length $stream);
 		my @slots;
 		foreach my $slot (0 .. $nslots - 1)
@@ -159,6 +162,15 @@ sub list_codes
 		grep { $wanted{ $_->{target} } } map { @{ $_->{slots} } } segments($file);
 }
 
+# Returns the keys of the rows that pass a condition, except those that are also bounds of lists.
+sub keys_where
+{
+	my ($file, $condition) = @_;
+	my $data = stream_of($file, 0 .. $file->blocks - 1);
+	return grep { index($data, $_) == rindex($data, $_) }
+		map { pack('H*', $_) } split /\n/, sql("SELECT md5(id::text) FROM t WHERE $condition");
+}
+
 # Returns the number of slots that have signs but no entry. Signs are not adjacent bytes.
 sub stale_signs
 {
@@ -176,18 +188,22 @@ sub centroid_of
 ### Codes and copies
 
 my $doomed = 'id % 10 = 0';
-my $search = 'SELECT id FROM t ORDER BY v <-> point_of(10) LIMIT 2000';
+my $key = '(md5(id::text)::uuid)';
 foreach my $definition (
 	'hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 16, rerank = index)',
 	'hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 16, bits = 32)',
 	'ivfflat (v vector_l2_ops) WITH (rerank = index)',
-	'ivfflat (v vector_ip_ops)')
+	'ivfflat (v vector_ip_ops)',
+	"ivfflat ($key, v vector_l2_ops) WITH (rerank = index)")
 {
 	my $is_graph = $definition =~ /hnsw/;
+	my $where = $definition =~ /md5/ ? "WHERE $key IS NOT NULL" : '';
+	my $search = "SELECT id FROM t $where ORDER BY v <-> point_of(10) LIMIT 2000";
 	create($definition, 1200);
 	my $file = file_on($primary);
 	my @strings = $is_graph ? graph_codes($file, $doomed) : list_codes($file, $doomed);
 	push @strings, vectors_where($doomed) if $definition =~ /rerank/;
+	push @strings, keys_where($file, $doomed) if $where;
 	cmp_ok(scalar @strings, '>=', 120, "$definition: the rows have codes");
 	is(found_in($file, @strings), scalar @strings, 'the search for their bytes finds them');
 
@@ -317,6 +333,16 @@ foreach my $definition (
 	sql('DELETE FROM t WHERE id = 0');
 	vacuum();
 	is(found_in(file_on($primary), $first), 0, 'until it is deleted');
+}
+
+# With key columns, a copy never becomes a centroid: neither in a build nor in a split.
+create("ivfflat ($key, v)", -1);
+sql('INSERT INTO t SELECT i, point_of(0) FROM generate_series(1, 600) i');
+foreach my $step ('splits', 'a build')
+{
+	is(scalar(grep { centroid_of($_) =~ /[^\0]/ } segments(file_on($primary))),
+		0, "equal rows get no centroid from $step");
+	sql('REINDEX TABLE t');
 }
 
 # A build gives an outlier a leaf and a parent of its own. Both get further rows.

@@ -143,8 +143,9 @@ is($parent->safe_psql('postgres', 'SELECT ef FROM settings'),
 my $search = q{SELECT id FROM items ORDER BY v <-> (SELECT test_vector(4, 16)) LIMIT 5};
 my $expected = $parent->safe_psql('postgres', $search =~ s/items/whole/r);
 is($parent->safe_psql('postgres', $search), $expected, 'a search with the shards\' indexes');
-my $plan = $parent->safe_psql('postgres', 'EXPLAIN VERBOSE ' .
-	$search =~ s/items/(SELECT * FROM items_1 UNION ALL SELECT * FROM items_2) s/r);
+my $plan = $parent->safe_psql('postgres',
+	'EXPLAIN VERBOSE ' . $search =~
+		s/items/(SELECT * FROM items_1 UNION ALL SELECT * FROM items_2) s/r);
 is(scalar(() = $plan =~ /Remote SQL: .* ORDER BY .* LIMIT /g),
 	2, 'each foreign table of a UNION ALL sorts and limits')
 	or diag($plan);
@@ -154,6 +155,20 @@ foreach my $shard (@shards)
 		q{SELECT idx_scan > 0 FROM pg_stat_user_indexes WHERE indexrelname = 'items_v_idx'})
 		or die 'the index is not used on ' . $shard->name;
 }
+
+# Key columns: each shard searches its part of the range.
+$_->safe_psql('postgres',
+	'CREATE INDEX items_keys_idx ON items USING ivfflat (kind, id, v vector_cosine_ops)')
+	foreach @shards;
+my $in_range = q{SELECT id FROM items WHERE kind IN (2, 3) AND id > (SELECT 300)
+	ORDER BY v <=> (SELECT test_vector(4, 16)) LIMIT 5};
+is( $parent->safe_psql('postgres', $in_range),
+	$parent->safe_psql('postgres', $in_range =~ s/items/whole/r),
+	'a search in a range of keys');
+ok( $_->poll_query_until(
+		'postgres',
+		q{SELECT idx_scan > 0 FROM pg_stat_user_indexes WHERE indexrelname = 'items_keys_idx'}),
+	'it uses the index of ' . $_->name) foreach @shards;
 
 # BM25: the weights come from a local table, and are sent to the shards.
 $_->safe_psql('postgres', 'CREATE INDEX items_words_idx ON items USING inverted (words)')

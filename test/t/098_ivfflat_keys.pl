@@ -125,9 +125,14 @@ finds('after all rows were deleted');
 create('(k, v)', undef, insert(1, 10000));
 foreach my $case (
 	[ 'keys that move on', 'UPDATE t SET k = k + 10000' ],
-	[ 'keys that are shuffled', 'UPDATE t SET k = hashint4(k) % 10000 WHERE hashint4(k + id) % 2 = 0' ],
-	[ 'the least keys become the greatest', 'UPDATE t SET k = (SELECT max(k) FROM t) + id
-		WHERE id IN (SELECT id FROM t ORDER BY k LIMIT 3000)' ])
+	[
+		'keys that are shuffled',
+		'UPDATE t SET k = hashint4(k) % 10000 WHERE hashint4(k + id) % 2 = 0'
+	],
+	[
+		'the least keys become the greatest', 'UPDATE t SET k = (SELECT max(k) FROM t) + id
+		WHERE id IN (SELECT id FROM t ORDER BY k LIMIT 3000)'
+	])
 {
 	my ($name, $update) = @$case;
 	sql('UPDATE t SET k = id; VACUUM t; REINDEX TABLE t');
@@ -157,8 +162,10 @@ my @options = map {
 	map { "bits = $bits, rerank = $_" } qw(table index)
 } qw(0.25 0.5 1 2 4 8);
 my @classes = map { ("${_}_l2", "${_}_ip", "${_}_cosine") } qw(vector halfvec int8vec);
-foreach my $case ((map { [ $classes[ $_ % @classes ], $options[ $_ * 5 % @options ] ] } 0 .. 11),
-	[ 'bit_hamming', 'rerank = index' ], [ 'bit_hamming', 'rerank = table' ])
+foreach my $case (
+	(map { [ $classes[ $_ % @classes ], $options[ $_ * 5 % @options ] ] } 0 .. 11),
+	[ 'bit_hamming', 'rerank = index' ],
+	[ 'bit_hamming', 'rerank = table' ])
 {
 	my ($class, $with) = @$case;
 	my ($type, $metric) = split /_/, $class;
@@ -205,8 +212,10 @@ foreach my $metric (qw(l2 cosine ip))
 	my %search = (op => $operators{$metric}, where => 'k < 40', queries => 30);
 	my $update = 'UPDATE t SET v = new FROM models m WHERE m.id = t.id';
 
-	create("(k, v vector_${metric}_ops)",
-		'vector(96)', 'INSERT INTO t SELECT id, 0, id % 50, old FROM models');
+	create(
+		"(k, v vector_${metric}_ops)",
+		'vector(96)',
+		'INSERT INTO t SELECT id, 0, id % 50, old FROM models');
 	sql("$update AND t.id % 2 = 0");
 	finds("$metric: half of the rows have the new model", %search);
 	sql("$update AND t.id % 2 = 1");
@@ -265,7 +274,8 @@ foreach my $with ('bits = 4', 'bits = 1, rerank = index')
 				. '; ROLLBACK; DELETE FROM t WHERE id % 7 = 0; VACUUM t');
 	}
 	$cursor->quit;
-	is_deeply([ sort { $a <=> $b } @fetched ], [ 501 .. 3500 ], "$with: a cursor has each row once");
+	is_deeply([ sort { $a <=> $b } @fetched ], [ 501 .. 3500 ],
+		"$with: a cursor has each row once");
 }
 
 ### Concurrent changes

@@ -110,7 +110,8 @@ END $$;
 
 -- Rows that a scan of the whole index misses, and rows that it returns though it should not, or
 -- twice.
-CREATE FUNCTION test_difference(tbl text, op text) RETURNS text LANGUAGE plpgsql AS $$
+CREATE FUNCTION test_difference(tbl text, op text, condition text DEFAULT 'true') RETURNS text
+LANGUAGE plpgsql AS $$
 DECLARE
 	statement text;
 	result text;
@@ -119,8 +120,8 @@ BEGIN
 	EXECUTE format('SELECT vector_dims(v::vector) FROM %I LIMIT 1', tbl) INTO dims;
 	PERFORM set_config('enable_indexscan', 'on', true), set_config('enable_seqscan', 'off', true),
 		set_config('enable_sort', 'off', true);
-	EXECUTE format('CREATE TEMP TABLE scanned AS SELECT id FROM %I ORDER BY v %s $1', tbl, op)
-		USING test_vector(0, dims);
+	EXECUTE format('CREATE TEMP TABLE scanned AS SELECT id FROM %I WHERE %s ORDER BY v %s $1',
+		tbl, condition, op) USING test_vector(0, dims);
 	PERFORM set_config('enable_indexscan', 'off', true), set_config('enable_seqscan', 'on', true),
 		set_config('enable_sort', 'on', true);
 	EXECUTE format('SELECT format(''%%s missed, %%s too many, %%s twice'',
@@ -242,16 +243,18 @@ sub recall
 
 # Returns '0 missed, 0 too many, 0 twice' if a scan of the index returns exactly the table's rows.
 # Dies if hnswc_check() finds corruption in an index of the table. `operator` may begin with a cast.
+# An index with key columns needs a condition on them, which all rows pass.
 sub rows_match
 {
-	my ($node, $table, $operator) = @_;
+	my ($node, $table, $operator, $condition) = (@_, 'true');
 	$node->safe_psql(
 		'postgres',
 		qq{SELECT hnswc_check(indexrelid, true) FROM pg_index JOIN pg_class c ON c.oid = indexrelid
 		WHERE indrelid = '$table'::regclass AND indisvalid AND relam IN
 			(SELECT oid FROM pg_am WHERE amname IN ('hnsw', 'ivfflat', 'inverted'))}
 	);
-	return $node->safe_psql('postgres', "SELECT test_difference('$table', '$operator')");
+	return $node->safe_psql('postgres',
+		"SELECT test_difference('$table', '$operator', '$condition')");
 }
 
 # Starts a VACUUM that sleeps some milliseconds at each page. Returns the harness of IPC::Run.
