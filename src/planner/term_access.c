@@ -1,5 +1,5 @@
 /*
- * term_access.c: which inverted indexes a user under row-level security may read; see the header.
+ * term_access.c: decides which inverted indexes a user under row-level security may read.
  *
  * The planner's decision depends on the policies in the query, and on an option of the indexes.
  * PostgreSQL plans a prepared statement anew if it runs with another role.

@@ -155,7 +155,7 @@ SELECT traces('merger', 99) = traces('mergers', 98) AS is_hidden;
 -- PostgreSQL 15 and 16 would leave = ANY on a later column to the filter
 DROP INDEX keyed, keyed_terms, named, by_amount;
 CREATE INDEX two_keys ON t USING inverted (name, tenant, words);
-ALTER POLICY own ON t USING (name IN ('n1', 'n2') AND tenant IN (1, 3));
+ALTER POLICY own ON t USING (name IN ('n1', 'n2') AND tenant = ANY (ARRAY(SELECT 1)));
 SELECT traces('merger', 99) = traces('mergers', 98) AS is_hidden;
 SET ROLE regress_searcher;
 SELECT indexes_in(plan_of($$SELECT id FROM t WHERE tenant = 1

@@ -8,14 +8,13 @@ from pathlib import Path
 
 import django
 import sqlalchemy as sa
+from common import check
 from django.conf import settings
 from django.contrib.postgres.search import SearchVectorField
 from django.db import connection, models
 from sqlalchemy.dialects.postgresql import TSVECTOR
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Session
-
-from common import check
 
 guide = (Path(__file__).parents[3] / "docs" / "KEYWORDS.md").read_text(encoding="utf-8")
 for_sqlalchemy, for_django = re.findall(r"^```python\n(.*?)^```", guide, re.DOTALL | re.MULTILINE)
@@ -27,7 +26,7 @@ SCANS = """SELECT pg_stat_get_xact_numscans('articles'::regclass),
 def run_example(code, fetch_row, **names):
     """Runs it often enough for prepared statements. Tenant 1 has 30 matches with equal scores."""
     for _ in range(12):
-        exec(code, names)
+        exec(code, names)  # noqa: S102 (the code is that of the guide)
         assert names["total"] == 30, names["total"]
         assert [article.id for article in names["page"]] == list(range(3100, 6000, 300))
     assert tuple(fetch_row(SCANS)) == (0, 24), "each query scans the index, and none the table"
