@@ -101,14 +101,21 @@ finds('three levels', queries => 2, where => 'k BETWEEN 60000 AND 70000');
 sql('REINDEX INDEX t_idx');
 is(scalar(my @built = levels()), 3, 'so does a build');
 
-# A range is removed together with its lists, and then gets rows again.
-foreach my $range ([ 0, 9000 ], [ 50000, 150000 ], [ 180000, 200000 ], [ 0, 160000 ])
+# A range is removed together with its lists, and then gets rows again. The second range has the
+# first leaves of the middle inner list, so its few new rows are below the bound of their leaf. The
+# third one leaves that list so short that it is merged with the list before it.
+foreach my $range (
+	[ 0, 9000, 1500 ],
+	[ 60000, 75000, 30 ],
+	[ 78000, 128000, 1500 ],
+	[ 180000, 200000, 1500 ],
+	[ 0, 170000, 1500 ])
 {
-	my ($first, $last) = @$range;
-	my $key = "$first + i % 1500 * ($last - $first) / 1500";
+	my ($first, $last, $count) = @$range;
+	my $key = "$first + i % $count * ($last - $first) / $count";
 	sql("DELETE FROM t WHERE k BETWEEN $first AND $last; VACUUM t");
-	sql(insert($rows + 1, $rows + 1500, $key));
-	$rows += 1500;
+	sql(insert($rows + 1, $rows + $count, $key));
+	$rows += $count;
 	finds(
 		"the keys from $first to $last were deleted",
 		where => "k BETWEEN $first - 999 AND $last + 999",
