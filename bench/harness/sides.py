@@ -261,12 +261,13 @@ class Postgres(Side):
                            settings | self.filter_settings(condition))
 
     def has_keys_for(self, condition: Filter | None) -> bool:
-        """Returns True if a Filter has the conditions that the index's key columns require."""
+        """Returns True if a Filter has the conditions that the index's key columns require, and
+        tests no other column."""
         operators = ("=", "<", ">=") if self.method == "ivfflat" else ("=",)
         required = self.keys[:1] if self.method == "ivfflat" else self.keys
-        return set(required) <= {comparison.column
-                                 for comparison in (condition.comparisons if condition else ())
-                                 if comparison.operator in operators}
+        tested = {comparison.column for comparison in (condition.comparisons if condition else ())
+                  if comparison.operator in operators}
+        return set(required) <= tested <= set(self.keys)
 
     def filter_settings(self, condition):
         """Returns the settings without which a search with the Filter would find too few rows."""
@@ -508,7 +509,9 @@ def create(args, stack):
                 raise Failure(f"{text} cannot be a side of this measurement")
         except Unavailable as reason:
             say(f"skipping {text}: {reason}")
-    if not sides or len({side.label for side in sides}) < len(sides):
+    # sides with other key columns take other filters, so they can share a row of a table
+    names = {(side.label, *getattr(side, "keys", ())) for side in sides}
+    if not sides or len(names) < len(sides):
         raise Failure("a run needs sides, with different names: see label= in bench/README.md")
     if not is_basic and any(side.memory_limit or "halfvec" in side.flags for side in sides):
         raise Failure("only `search`, `build` and `changes` accept the words memory= and halfvec")

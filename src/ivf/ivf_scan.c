@@ -63,7 +63,10 @@
  */
 #define FILTER_EXPONENT 0.4
 
-/* With key columns, only the error bounds limit the recall. */
+/*
+ * With key columns, only the error bounds limit the recall. It is at least 0.999 in minilm-384 and
+ * e5-384. With 1.5 standard deviations, searches take about 5 % less time.
+ */
 #define ORDERED_DEVIATIONS 2.0
 
 /* With key columns: cost of each row in the range of a step. */
