@@ -102,6 +102,14 @@ SELECT hnswc_calibrate('their_graph');
 SELECT hnswc_prewarm('their_lists');
 SELECT hnswc_estimate(10000, 128, method => 'hnsw');
 
+-- Key columns of hnswc_ivf replace pgvector's index only if the first one has a condition.
+CREATE INDEX ranges ON items USING hnswc_ivf (tenant, id, v vector_l2_ops);
+SELECT search('v <-> q()', 'WHERE tenant = 7 AND id > 1000 ORDER BY 1');
+SELECT search('l2_distance(v, q())', 'WHERE tenant BETWEEN 3 AND 9 ORDER BY 1');
+SELECT indexes FROM search('v <-> q()', 'WHERE id > 1000 ORDER BY 1');
+SELECT heap_rows FROM hnswc_check('ranges', true);
+DROP INDEX ranges;
+
 -- If ours cannot serve a query, that keeps pgvector's index.
 INSERT INTO items (id) VALUES (0);
 SELECT indexes ~ '^their' FROM search('v <=> q()', 'WHERE v <=> q() < 0.3 OR kind = 1 ORDER BY 1');
