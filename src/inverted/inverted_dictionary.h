@@ -49,6 +49,10 @@ typedef struct DictionaryCursor
 	EntryReader reader;
 	int bound_length; /* the leaf's last term according to its parent; 0 without a parent */
 	char bound[TERM_MAX_SIZE];
+	/* The top page, unless it is a leaf. It is copied, because each descent begins there. */
+	bool has_top;
+	EntryReader top;
+	PGAlignedBlock top_copy;
 } DictionaryCursor;
 
 /* Puts a cursor before the first entry. `copy` is NULL, or BLCKSZ aligned bytes. */
@@ -64,6 +68,11 @@ extern bool inverted_dictionary_seek(DictionaryCursor *cursor, ByteString text);
  * inverted_dictionary_seek().
  */
 extern bool inverted_dictionary_next(DictionaryCursor *cursor);
+/*
+ * Starts to fetch the page below the top that a seek of this text will read. The texts have to
+ * ascend, and the cursor has to be rewound before and after such calls.
+ */
+extern void inverted_dictionary_prefetch(DictionaryCursor *cursor, ByteString text);
 /* Releases the cursor's lock, and puts it before the first entry again. */
 extern void inverted_dictionary_rewind(DictionaryCursor *cursor);
 /* Appends the blocks of all pages to *blocks. Returns false if a page has been reused. */

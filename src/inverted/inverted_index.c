@@ -36,6 +36,9 @@ inverted_settings(Relation index, double rows, ScanSettings *settings)
 void
 inverted_open(Relation index, IndexState *state, const MetaPage *meta)
 {
+	static uint32 last_serial = 0;
+
+	((InvertedState *) state)->serial = ++last_serial;
 	META_CHECK_RANGE(dims, 1, element_type(index, 0)->max_dims);
 	META_CHECK_EQUAL(bits, CODE_BITS_EXACT);
 	META_CHECK_EQUAL(rerank, RERANK_INDEX);

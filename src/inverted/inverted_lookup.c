@@ -4,11 +4,18 @@
  * The dictionary and the key set skip ahead in turns, so the work depends on the keys that both
  * have, and not on the size of either.
  *
+ * A search looks up the words that bm25_query() has just looked up, and each call of that needs the
+ * same totals. So a process remembers its last lookups. They stay valid, because a segment's
+ * dictionary never changes, and its id is not used again. That saves about a sixth of a search's
+ * time.
+ *
  * Locks: the share lock of one page at a time.
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "inverted/inverted_segment.h"
+#include "utils/memutils.h"
 
 typedef struct Lookup
 {
@@ -27,14 +34,74 @@ typedef struct EntryRange
 	double count; /* the sum of theirs */
 } EntryRange;
 
+/* Number of a query's terms whose leaves are requested together, before the first is read. */
+#define PREFETCH_TERMS 32
+
+/* Number of lookups that are remembered: those of 10 words in 40 segments rarely collide. */
+#define RECENT_LOOKUPS 1024
+
+/* The result of a lookup. Longer terms are not remembered. */
+typedef struct RecentLookup
+{
+	uint64 segment;
+	uint32 index; /* InvertedState.serial */
+	int32 number; /* -1 if there is no such entry */
+	uint32 count;
+	uint8 length;
+	char text[43];
+} RecentLookup;
+
+static RecentLookup *recent_lookups = NULL;
+
 static void
 begin_lookup(Lookup *lookup, const InvertedSegment *segment, const KeySet *keys)
 {
+	if (recent_lookups == NULL)
+		recent_lookups =
+			MemoryContextAllocZero(TopMemoryContext, RECENT_LOOKUPS * sizeof(RecentLookup));
 	lookup->store = segment->store;
 	lookup->keys = keys;
 	lookup->has_key = false;
 	inverted_dictionary_begin(&lookup->cursor, &segment->dictionary, NULL);
 	memset(lookup->text, keys != NULL ? 0 : ALL_KEYS_BYTE, segment->store->key_size);
+}
+
+/* Returns the entry with this text, if there is one. The cursor must not be beyond its place. */
+static EntryRange
+find_entry(DictionaryCursor *cursor, ByteString text)
+{
+	uint64 segment = cursor->dictionary->id;
+	uint32 index = ((const InvertedState *) cursor->dictionary->store->reader.state)->serial;
+	uint32 hash = hash_bytes((const unsigned char *) text.data, text.length);
+	/* a term's lookups in adjacent segments are adjacent */
+	RecentLookup *recent = &recent_lookups[(hash + murmurhash32(index) + segment) % RECENT_LOOKUPS];
+	RecentLookup found = {.segment = segment, .index = index, .number = -1, .length = text.length};
+
+	if (recent->segment == segment && recent->index == index &&
+		bytes_compare((ByteString){recent->text, recent->length}, text) == 0)
+		found = *recent;
+	else
+	{
+		if (inverted_dictionary_seek(cursor, text) && bytes_compare(cursor->term.text, text) == 0)
+		{
+			found.number = cursor->term.number;
+			found.count = cursor->count;
+		}
+		if (!cursor->is_reused && text.length <= sizeof(found.text))
+		{
+			memcpy(found.text, text.data, text.length);
+			*recent = found;
+		}
+	}
+	return (EntryRange){Max(found.number, 0), found.number, found.count};
+}
+
+/* Returns the entry of the present key's rows of one kind. */
+static EntryRange
+find_kind(Lookup *lookup, TermTag kind)
+{
+	lookup->text[lookup->store->key_size] = kind;
+	return find_entry(&lookup->cursor, (ByteString){lookup->text, lookup->store->key_size + 1});
 }
 
 /* Advances to the next key of the set that the segment has. At the end, holds no lock. */
@@ -50,10 +117,14 @@ next_key(Lookup *lookup)
 	inverted_dictionary_rewind(cursor);
 	if (lookup->keys == NULL)
 		return is_first;
-	for (bool has_more = (is_first ? key_set_seek : key_set_next)(lookup->keys, bytes);
-		 has_more && inverted_dictionary_seek(cursor, key) && !inverted_is_total(cursor->term.text);
+	for (bool has_more = (is_first ? key_set_seek : key_set_next)(lookup->keys, bytes); has_more;
 		 has_more = key_set_seek(lookup->keys, bytes))
 	{
+		/* most keys have this entry, which is their first, and its lookup is remembered */
+		if (find_kind(lookup, TAG_VALUE).last >= 0)
+			return true;
+		if (!inverted_dictionary_seek(cursor, key) || inverted_is_total(cursor->term.text))
+			break;
 		inverted_check_term(lookup->store, cursor->reader.block, cursor->term.text);
 		if (bytes_begin_with(cursor->term.text, key))
 			return true;
@@ -61,15 +132,6 @@ next_key(Lookup *lookup)
 	}
 	inverted_dictionary_rewind(cursor);
 	return false;
-}
-
-/* Returns the entry with this text, if there is one at the cursor or after it. */
-static EntryRange
-find_entry(DictionaryCursor *cursor, ByteString text)
-{
-	if (!inverted_dictionary_seek(cursor, text) || bytes_compare(cursor->term.text, text) != 0)
-		return (EntryRange){.last = -1};
-	return (EntryRange){cursor->term.number, cursor->term.number, cursor->count};
 }
 
 /* Returns the entries of a query's term under the present key. The positions have to ascend. */
@@ -134,18 +196,13 @@ bool
 inverted_visit_kind(const InvertedSegment *segment, const KeySet *keys, TermTag kind,
 					ListVisitor visit, void *arg)
 {
-	InvertedRow row = {.kind = kind};
-	char buffer[TERM_MAX_SIZE];
 	Lookup lookup;
 
 	Assert(keys != NULL);
 	begin_lookup(&lookup, segment, keys);
-	row.key = (const uint8 *) lookup.text;
 	while (next_key(&lookup))
 	{
-		TermWeight weight;
-		EntryRange range = find_entry(
-			&lookup.cursor, inverted_row_term(segment->store, &row, 0, buffer, &weight).text);
+		EntryRange range = find_kind(&lookup, kind);
 
 		inverted_dictionary_rewind(&lookup.cursor);
 		if (!inverted_segment_visit_lists(segment, (TermRanges){1, &range.first, &range.last},
@@ -165,6 +222,11 @@ inverted_add_counts(const InvertedSegment *segment, const KeySet *keys, const Qu
 	begin_lookup(&lookup, segment, keys);
 	while (next_key(&lookup))
 	{
+		inverted_dictionary_rewind(&lookup.cursor);
+		for (int i = 0; i < Min(query->vector.n - query->has_prefix, PREFETCH_TERMS); i++)
+			inverted_dictionary_prefetch(&lookup.cursor,
+										 inverted_query_term(lookup.store, query, i, lookup.text));
+		inverted_dictionary_rewind(&lookup.cursor);
 		for (int i = 0; i < query->vector.n; i++)
 			npostings[i] += find_query_term(&lookup, query, i).count;
 		inverted_dictionary_rewind(&lookup.cursor);

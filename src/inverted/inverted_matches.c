@@ -78,7 +78,8 @@ inverted_add_statistics(Relation index, const KeySet *keys, const QueryTerms *qu
 
 	walk_index(index, (InvertedWalk){.visit_row = count_pending_row,
 									 .visit_segment = count_segment,
-									 .arg = &counting});
+									 .arg = &counting,
+									 .reads_only_dictionaries = true});
 	pfree(counting.in_segment);
 }
 

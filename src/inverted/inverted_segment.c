@@ -9,8 +9,8 @@
 #include "miscadmin.h"
 #include "store/optimistic.h"
 
-bool
-inverted_segment_open(InvertedSegment *segment, InvertedStore *store, const SegmentRef *ref)
+static bool
+read_root(InvertedSegment *segment, InvertedStore *store, const SegmentRef *ref, bool with_pages)
 {
 	Buffer buffer = inverted_lock(store, ref->root, PART_ROOT, ref->id, BUFFER_LOCK_SHARE);
 	int npages = (int) ref->npages - 1; /* without the root */
@@ -30,9 +30,23 @@ inverted_segment_open(InvertedSegment *segment, InvertedStore *store, const Segm
 					 Min(npages - store->has_dictionary, SEGMENT_MAX_PAGES));
 	page_check_field(store->reader.rel, ref->root, "dictionary", header.dictionary,
 					 store->has_dictionary, store->has_dictionary ? MaxBlockNumber : 0);
-	memcpy(segment->pages, part_data(BufferGetPage(buffer)), segment->npages * sizeof(PageRef));
+	if (with_pages)
+		memcpy(segment->pages, part_data(BufferGetPage(buffer)), segment->npages * sizeof(PageRef));
 	page_unlock(buffer);
 	return true;
+}
+
+bool
+inverted_segment_open(InvertedSegment *segment, InvertedStore *store, const SegmentRef *ref)
+{
+	return read_root(segment, store, ref, true);
+}
+
+bool
+inverted_segment_open_dictionary(InvertedSegment *segment, InvertedStore *store,
+								 const SegmentRef *ref)
+{
+	return read_root(segment, store, ref, false);
 }
 
 List *
@@ -45,52 +59,58 @@ inverted_segment_blocks(const InvertedSegment *segment)
 	return inverted_dictionary_blocks(&segment->dictionary, &blocks) ? blocks : NIL;
 }
 
-/* Returns the block of the page that has the row with this number. */
-static BlockNumber
-block_of_row(const InvertedSegment *segment, uint32 row)
-{
-	Assert(row < segment->ref.nrows);
-	return segment->pages[row / ROWS_PER_PAGE(segment->store->has_norms)].block;
-}
-
-/* Returns the contents of that page. */
+/* Returns the page that has the row with this number, without its arrays. */
 static RowPage
-row_page(const InvertedSegment *segment, uint32 row, Page page)
+place_rows(const InvertedSegment *segment, uint32 row)
 {
 	uint32 per_page = ROWS_PER_PAGE(segment->store->has_norms);
 	uint32 first = row - row % per_page;
 	uint32 n = Min(per_page, segment->ref.nrows - first);
-	uint16 at = segment->store->has_norms ? n * sizeof(RowNorm) : 0;
-	BlockNumber block = block_of_row(segment, row);
 
-	page_check_field(segment->store->reader.rel, block, "count", part_header(page)->count, n, n);
-	return (RowPage){
-		.first = first,
-		.end = first + n,
-		.norms = (const RowNorm *) part_data(page),
-		.tids = (const ItemPointerData *) (part_data(page) + at),
-		.address = {.id = segment->ref.id, .block = block, .part = PART_ROWS, .at = at},
-	};
+	Assert(row < segment->ref.nrows);
+	return (RowPage){.first = first,
+					 .end = first + n,
+					 .address = {.id = segment->ref.id,
+								 .block = segment->pages[row / per_page].block,
+								 .part = PART_ROWS,
+								 .at = segment->store->has_norms ? n * sizeof(RowNorm) : 0}};
+}
+
+/* Completes a result of place_rows() from its page. */
+static void
+read_rows(const InvertedSegment *segment, RowPage *rows, Page page)
+{
+	page_check_field(segment->store->reader.rel, rows->address.block, "count",
+					 part_header(page)->count, rows->end - rows->first, rows->end - rows->first);
+	rows->norms = (const RowNorm *) part_data(page);
+	rows->tids = (const ItemPointerData *) (part_data(page) + rows->address.at);
 }
 
 Buffer
 inverted_segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows)
 {
-	Buffer buffer = inverted_lock(segment->store, block_of_row(segment, row), PART_ROWS,
-								  segment->ref.id, BUFFER_LOCK_SHARE);
+	PageReader *reader = &segment->store->reader;
+	Buffer buffer;
 
+	*rows = place_rows(segment, row);
+	reader_prefetch(reader, rows->address.block, PAGE_STREAM_START, sizeof(PartHeader));
+	reader_prefetch(reader, rows->address.block,
+					PAGE_STREAM_START + sizeof(PartHeader) + inverted_row_address(rows, row).at,
+					sizeof(ItemPointerData));
+	buffer = inverted_lock(segment->store, rows->address.block, PART_ROWS, segment->ref.id,
+						   BUFFER_LOCK_SHARE);
 	if (BufferIsValid(buffer))
-		*rows = row_page(segment, row, BufferGetPage(buffer));
+		read_rows(segment, rows, BufferGetPage(buffer));
 	return buffer;
 }
 
 bool
 inverted_segment_copy_rows(const InvertedSegment *segment, uint32 row, RowPage *rows, Page copy)
 {
-	if (!inverted_copy(segment->store, block_of_row(segment, row), PART_ROWS, segment->ref.id,
-					   copy))
+	*rows = place_rows(segment, row);
+	if (!inverted_copy(segment->store, rows->address.block, PART_ROWS, segment->ref.id, copy))
 		return false;
-	*rows = row_page(segment, row, copy);
+	read_rows(segment, rows, copy);
 	return true;
 }
 
@@ -136,14 +156,14 @@ list_page(const InvertedSegment *segment, int number, Page page)
 DEFINE_FIND(find_page, PageRef, .last_term)
 DEFINE_FIND(find_term, int32, )
 
-/* Asks the operating system for the pages that have the terms, if reads are slow. */
+/* Starts to fetch the pages that have the terms, from disk or into the CPU's cache. */
 static void
 request_pages(const InvertedSegment *segment, TermRanges ranges)
 {
 	PageReader *reader = &segment->store->reader;
 	int requested = -1; /* the page that was requested last */
 
-	for (int i = 0; i < ranges.n && reader_is_waiting(reader); i++)
+	for (int i = 0; i < ranges.n; i++)
 	{
 		if (ranges.last[i] < ranges.first[i])
 			continue;
@@ -152,7 +172,7 @@ request_pages(const InvertedSegment *segment, TermRanges ranges)
 			 page < segment->npages; page++)
 		{
 			if (page != requested)
-				reader_request(reader, segment->pages[page].block);
+				reader_fetch(reader, segment->pages[page].block, PAGE_STREAM_START, PREFETCH_BYTES);
 			requested = page;
 			if (segment->pages[page].last_term > ranges.last[i])
 				break;
@@ -221,6 +241,8 @@ visit_range(ListReader *reader, int32 first, int32 last, ListVisitor visit, void
 
 			page_check_field(segment->store->reader.rel, segment->pages[reader->page].block, "end",
 							 lists->ends[i], start + 1, lists->npostings);
+			prefetch_bytes(lists->rows + start, (lists->ends[i] - start) * sizeof(uint16));
+			prefetch_bytes(lists->weights + start, (lists->ends[i] - start) * sizeof(TermWeight));
 			visit(arg, position, lists->rows + start, lists->weights + start,
 				  lists->ends[i] - start);
 		}

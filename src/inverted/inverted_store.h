@@ -40,6 +40,7 @@ typedef struct SpaceCache
 typedef struct InvertedState
 {
 	IndexState base; /* first: IndexState is cast to InvertedState */
+	uint32 serial;   /* differs from that of each other state of this process */
 	OrderedColumns keys;
 	SpaceCache space; /* belongs to inverted_replace.c */
 } InvertedState;
@@ -71,6 +72,12 @@ typedef struct RowAddress
 	uint16 part; /* PART_PENDING or PART_ROWS */
 	uint16 at;   /* offset in part_data() */
 } RowAddress;
+
+/*
+ * Bytes at the start of a page that a search requests before it locks the page. It would otherwise
+ * wait for the buffer's descriptor, the header and the first array, one after the other.
+ */
+#define PREFETCH_BYTES 192
 
 /* A row, as an index stores it. */
 typedef struct InvertedRow

@@ -5,6 +5,7 @@
 
 #include "inverted/inverted_store.h"
 #include "port/pg_bswap.h"
+#include "type/bm25_terms.h"
 
 InvertedRow
 inverted_row(const InvertedStore *store, const IndexRow *row, uint8 *key)
@@ -69,9 +70,9 @@ inverted_query_term(const InvertedStore *store, const QueryTerms *query, int pos
 {
 	if (query->words == NULL)
 		return append_dimension(store, buffer, query->vector.indices[position]);
-	if (query->words[position].length > WORD_MAX_SIZE)
+	if (query_word(query, position).length > WORD_MAX_SIZE)
 		return (ByteString){buffer, 0};
-	return append_word(store, buffer, TAG_WORD, query->words[position]);
+	return append_word(store, buffer, TAG_WORD, query_word(query, position));
 }
 
 ByteString

@@ -8,6 +8,7 @@
 
 #include "inverted/inverted_walk.h"
 #include "miscadmin.h"
+#include "store/optimistic.h"
 
 /* Visits what the walk has not visited. Returns false if a page has been reused. */
 static bool
@@ -44,7 +45,14 @@ walk_once(InvertedWalk *walk)
 		CHECK_FOR_INTERRUPTS();
 		if (ref->id <= walk->last_id || walk->is_stopped)
 			continue;
-		if (!inverted_segment_open(&segment, store, ref) || !walk->visit_segment(walk, &segment))
+		if (lnext(segments, cell) != NULL)
+			reader_prefetch(&store->reader,
+							((const SegmentRef *) lfirst(lnext(segments, cell)))->root,
+							PAGE_STREAM_START,
+							walk->reads_only_dictionaries ? sizeof(PartHeader) : PAGE_STREAM_SIZE);
+		if (!(walk->reads_only_dictionaries ? inverted_segment_open_dictionary
+											: inverted_segment_open)(&segment, store, ref) ||
+			!walk->visit_segment(walk, &segment))
 			return false;
 		walk->last_id = ref->id;
 	}

@@ -23,6 +23,7 @@ typedef struct InvertedWalk
 	/* Returns false if a page of the segment has been reused. */
 	bool (*visit_segment)(struct InvertedWalk *walk, const InvertedSegment *segment);
 	void *arg;
+	bool reads_only_dictionaries;
 	bool is_stopped;  /* set by a visitor that needs no further segments */
 	int nattempts;    /* if more than 1, rows may have been visited twice */
 	int nsegments;    /* in the directory that was read last */

@@ -66,33 +66,28 @@ bm25_row_terms(const struct varlena *value)
 QueryTerms
 bm25_query_terms(const struct varlena *value)
 {
-	const Bm25Weights *query = (const Bm25Weights *) value;
-	Bm25Lexeme *lexemes = bm25_weights_lexemes(query);
-	ByteString *words = palloc(query->n * sizeof(ByteString));
-	float *weights = palloc(query->n * sizeof(float));
-	bool has_prefix = query->n > 0 && lexemes[query->n - 1].is_prefix;
+	const Bm25Weights *query = bm25_weights_open(value);
 
-	for (int i = 0; i < query->n; i++)
-	{
-		words[i] = (ByteString){lexemes[i].text, lexemes[i].length};
-		weights[i] = lexemes[i].weight;
-	}
-	pfree(lexemes);
-	return (QueryTerms){.vector = {.n = query->n, .values = weights},
-						.words = words,
-						.has_prefix = has_prefix,
+	/* the scans of a thousand partitions all read one value in place, so only check it */
+	pfree(bm25_weights_lexemes(query));
+	return (QueryTerms){.vector = {.n = query->n, .values = BM25_WEIGHTS(query)},
+						.words = query,
+						.has_prefix = query->n > 0 && (query->ends[query->n - 1] & BM25_PREFIX),
 						.factors = bm25_factors(query)};
 }
 
-/* Returns the position of the first word from `low` to high - 1 that is not less, else `high`. */
-static int
-find_word(const ByteString *words, int low, int high, ByteString word)
+/*
+ * Returns the position of the first word from `low` to high - 1 that is not less, else `high`. The
+ * words are those of `row`, or of `query` if `row` is NULL.
+ */
+static inline int
+find_word(const RowTerms *row, const QueryTerms *query, int low, int high, ByteString word)
 {
 	while (low < high)
 	{
 		int middle = (low + high) / 2;
 
-		if (bytes_compare(words[middle], word) < 0)
+		if (bytes_compare(row != NULL ? row->words[middle] : query_word(query, middle), word) < 0)
 			low = middle + 1;
 		else
 			high = middle;
@@ -109,20 +104,21 @@ bm25_next_match(const RowTerms *row, const QueryTerms *query, WordMatch *match)
 	int at = match->end;
 
 	while (position < nwhole &&
-		   (at = find_word(row->words, at, row->n, query->words[position])) < row->n)
+		   (at = find_word(row, NULL, at, row->n, query_word(query, position))) < row->n)
 	{
-		if (bytes_compare(row->words[at], query->words[position]) == 0)
+		if (bytes_compare(row->words[at], query_word(query, position)) == 0)
 		{
 			*match = (WordMatch){position, at, at + 1};
 			return true;
 		}
-		position = find_word(query->words, position + 1, nwhole, row->words[at]);
+		position = find_word(NULL, query, position + 1, nwhole, row->words[at]);
 	}
 	if (!query->has_prefix || match->position == nwhole)
 		return false;
-	at = find_word(row->words, 0, row->n, query->words[nwhole]);
+	at = find_word(row, NULL, 0, row->n, query_word(query, nwhole));
 	*match = (WordMatch){nwhole, at, at};
-	while (match->end < row->n && bytes_begin_with(row->words[match->end], query->words[nwhole]))
+	while (match->end < row->n &&
+		   bytes_begin_with(row->words[match->end], query_word(query, nwhole)))
 		match->end++;
 	return match->end > at;
 }

@@ -7,8 +7,8 @@
 #include "type/bm25.h"
 
 /*
- * These return the terms of a detoasted tsvector or bm25_weights. They are allocated in the current
- * context, and point into the value. Raise ERRCODE_DATA_CORRUPTED if it is corrupted.
+ * These return the terms of a detoasted tsvector or bm25_weights. They point into the value, or are
+ * allocated in the current context. Raise ERRCODE_DATA_CORRUPTED if it is corrupted.
  */
 extern RowTerms bm25_row_terms(const struct varlena *value);
 extern QueryTerms bm25_query_terms(const struct varlena *value);
@@ -34,6 +34,15 @@ bm25_add_weight(TermWeight sum, TermWeight word)
 {
 	word.frequency = Min(sum.frequency + word.frequency, PG_UINT16_MAX);
 	return word;
+}
+
+/* Returns the word at a position of a query. */
+static inline ByteString
+query_word(const QueryTerms *query, int position)
+{
+	Bm25Lexeme lexeme = bm25_weights_lexeme(query->words, position);
+
+	return (ByteString){lexeme.text, lexeme.length};
 }
 
 #endif /* HNSWC_BM25_TERMS_H */

@@ -69,8 +69,9 @@ typedef struct QueryTerms
 {
 	SparseView vector; /* the number of terms, their weights, and the dimensions of a sparsevec */
 	/* The rest is zero for a sparsevec. */
-	const ByteString *words; /* distinct and ascending, except for the prefix */
-	bool has_prefix;         /* the last word stands for all words that begin with it */
+	/* The words, which query_word() returns. They are distinct and ascending, except the prefix. */
+	const struct Bm25Weights *words;
+	bool has_prefix; /* the last word stands for all words that begin with it */
 	Bm25Factors factors;
 } QueryTerms;
 

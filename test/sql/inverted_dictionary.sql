@@ -110,26 +110,6 @@ SELECT count(*) FROM (SELECT FROM t WHERE tenant = 9 ORDER BY words <#> weights(
 SELECT pg_stat_get_xact_numscans('t'::regclass) - :nscans AS table_scans;
 COMMIT;
 
---- A search reads nothing of other keys' words
-
-CREATE TABLE tenants AS SELECT id, id % 20 AS tenant,
-		text_of(id, 10) || CASE WHEN id % 20 > 0 THEN 'secret'::tsvector ELSE '' END AS words
-	FROM generate_series(1, 20000) id;
-CREATE INDEX ON tenants USING inverted (tenant, words);
-ANALYZE tenants;
-CREATE FUNCTION work(word text, OUT pages int8, OUT postings int8) LANGUAGE plpgsql
-SET enable_seqscan = off AS $$
-BEGIN
-	pages := -pg_stat_get_xact_blocks_fetched('tenants_tenant_words_idx'::regclass);
-	EXECUTE format('SELECT FROM tenants WHERE tenant = 0 AND words <#> %1$L < 0
-		ORDER BY words <#> %1$L LIMIT 10', weights(word || ':1'));
-	pages := pages + pg_stat_get_xact_blocks_fetched('tenants_tenant_words_idx'::regclass);
-	postings := details['entries'] FROM hnswc_last_scan();
-END $$;
-SELECT pages > 0 AS reads_index FROM work($$'secret'$$);
-SELECT work($$'secret'$$) = work($$'secrez'$$) AS word,
-	work($$'sec'*$$) = work($$'sez'*$$) AS prefix;
-
 --- Unusual words
 
 -- The longest words differ in their first bytes, so their dictionary has many levels; or in their
@@ -181,6 +161,34 @@ CREATE INDEX ON t USING inverted (words, tenant);
 CREATE INDEX ON t USING inverted (tenant);
 CREATE INDEX ON t USING inverted (words, v);
 CREATE INDEX ON odd USING inverted (tenant, tenant, tenant, tenant, words);
+
+--- A search reads nothing of other keys' words
+
+CREATE TABLE tenants AS SELECT id, id % 20 AS tenant,
+		text_of(id, 10) || CASE WHEN id % 20 > 0 THEN 'secret'::tsvector ELSE '' END AS words
+	FROM generate_series(1, 20000) id;
+CREATE INDEX ON tenants USING inverted (tenant, words);
+ANALYZE tenants;
+CREATE FUNCTION work(word text, OUT pages int8, OUT postings int8) LANGUAGE plpgsql
+SET enable_seqscan = off SET search_path = dictionary, public AS $$
+BEGIN
+	pages := -pg_stat_get_xact_blocks_fetched('tenants_tenant_words_idx'::regclass);
+	EXECUTE format('SELECT FROM tenants WHERE tenant = 0 AND words <#> %1$L < 0
+		ORDER BY words <#> %1$L LIMIT 10', weights(word || ':1'));
+	pages := pages + pg_stat_get_xact_blocks_fetched('tenants_tenant_words_idx'::regclass);
+	postings := details['nodes'] FROM hnswc_last_scan();
+END $$;
+-- A session remembers its lookups, so each search gets a new one.
+\c
+SELECT dictionary.work($$'secret'$$) AS hidden \gset
+\c
+SELECT dictionary.work($$'secrez'$$) AS unknown \gset
+\c
+SELECT dictionary.work($$'sec'*$$) AS hidden_prefix \gset
+\c
+SELECT dictionary.work($$'sez'*$$) AS unknown_prefix \gset
+SELECT :'hidden' ~ '^\([1-9]\d*,\d+\)$' AS is_counted, :'hidden' = :'unknown' AS word,
+	:'hidden_prefix' = :'unknown_prefix' AS prefix;
 
 SET client_min_messages = warning;
 DROP SCHEMA dictionary CASCADE;

@@ -409,8 +409,7 @@ try_cases(
 			[
 				"the total $_->[0]",
 				[ part_data => $leaf, $entries[ $_->[1] ]{value_at}, 'C', $_->[2] ],
-				'search_and_check',
-				"block $leaf: Field \"total\" is N, but must be N."
+				'search_and_check', "block $leaf: Field \"total\" is N, but must be N."
 			]
 		} [ 'rows', -3, 0 ],
 		[ 'length', -2, 0xFF ],
@@ -471,7 +470,8 @@ try_cases(
 	[
 		'a page that is its own child',
 		[ part_data => $top, $children[0]{value_at}, 'C', $top ],
-		'check scan', "block $top: Field \"level\" is 1, but must be 0."
+		'check scan',
+		"block $top: Field \"level\" is 1, but must be 0."
 	],
 	[
 		'too many levels',
@@ -496,12 +496,14 @@ try_cases(
 	[
 		'entries beyond the page',
 		[ part_data => $leaf, 2, 'S', 9000 ],
-		$all, "block $leaf: Field \"size\" is 9000, $between"
+		$all,
+		"block $leaf: Field \"size\" is 9000, $between"
 	],
 	[
 		'too few bytes for the entries',
 		[ part_data => $leaf, 2, 'S', $file->part_data($leaf, 2, 'S') - 1 ],
-		'check vacuum', "block $leaf: Field \"offset\" is N, $between"
+		'check vacuum',
+		"block $leaf: Field \"offset\" is N, $between"
 	],
 	[
 		'the start of a run',
@@ -511,27 +513,31 @@ try_cases(
 	[
 		'dropping more than a term has',
 		[ part_data => $leaf, $entries[1]{at}, 'C', 0xE1 ],
-		$all, "block $leaf: Field \"dropped\" is 14, $between"
+		$all,
+		"block $leaf: Field \"dropped\" is 14, $between"
 	],
 	[
 		'a term that appends nothing',
 		[ part_data => $leaf, $entries[1]{at}, 'C', 0x10 ],
-		$all, "block $leaf: Field \"appended\" is 0, $between"
+		$all,
+		"block $leaf: Field \"appended\" is 0, $between"
 	],
 	[
 		'the order of words',
 		[ part_data => $leaf, $entries[5]{suffix_at}, 'a', ' ' ],
-		$all, "block $leaf: Term 5 is not greater than the one before."
+		$all,
+		"block $leaf: Term 5 is not greater than the one before."
 	],
 	[
 		'an unknown tag',
 		[ part_data => $leaf, $entries[0]{value_at} - 1, 'C', 0 ],
-		$all, "block $leaf: Field \"tag\" is 0, $between"
+		'check vacuum', "block $leaf: Field \"tag\" is 0, $between"
 	],
 	[
 		'words of rows without a value',
 		[ part_data => $leaf, $entries[0]{value_at} - 1, 'C', 3 ],
-		'check', "block $leaf: Term 1 has row N, which has another kind or key."
+		'check',
+		"block $leaf: Term 1 has row N, which has another kind or key."
 	],
 	[
 		'a row under the wrong key',
@@ -541,12 +547,14 @@ try_cases(
 	[
 		'a weight in the list of a key',
 		[ part_data => $lists, $weights, 'L', 7 ],
-		'check vacuum', "block $lists: Field \"weight\" is 7, but must be 0."
+		'check vacuum',
+		"block $lists: Field \"weight\" is 7, but must be 0."
 	],
 	[
 		'the number of postings of a word',
 		[ part_data => $leaf, $entries[5]{value_at}, 'C', 9 ],
-		'check vacuum', "block $leaf: Field \"number of postings\" is 9, but must be 1."
+		'check vacuum',
+		"block $leaf: Field \"number of postings\" is 9, but must be 1."
 	],
 	[
 		'the number of the first term',
@@ -556,7 +564,8 @@ try_cases(
 	[
 		'the rows of a key',
 		[ part_data => $totals_leaf, $key_total->{value_at}, 'C', 0x81 ],
-		'check', "block $totals_leaf: Field \"total\" is 129, but must be 200."
+		'check',
+		"block $totals_leaf: Field \"total\" is 129, but must be 200."
 	]);
 
 ### Segments pile up while merges fail. So a small index gets a directory of two pages.
