@@ -1,8 +1,11 @@
 """Measures keyword searches in texts, and searches of sparse vectors."""
 import collections
+import contextlib
 import itertools
 import random
 import re
+from argparse import Namespace
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
@@ -13,7 +16,7 @@ from . import sentences, server, sql, vectors
 from .common import MB, Failure, cache, digest, progress, scratch
 from .joins import cpu_seconds
 from .rounds import alternate, ratio
-from .sides import Tantivy
+from .sides import Postgres, Tantivy
 from .standard import QUERY_KINDS
 from .worker import NO_LIMIT
 
@@ -21,17 +24,24 @@ ROWS = {"sentences": 100_000, "passages": 97_000, "ties": 20_000}  # without --r
 PASSAGE = 4  # sentences
 CHUNK = 10_000  # rows
 FEW = "3 rows match"  # a kind of query
+TENANTS = 200
 NO_INDEX = {"enable_indexscan": "off"}
 
 
 class Lines(NamedTuple):
-    """Rows for COPY, with the columns id, part, and v or body."""
+    """Rows for COPY, with the columns id, part, tenant, and v or body."""
     ids: range
     text: str
 
 
+def tenant_of(part: int) -> int:
+    """Tenant 0 has 1 % of the rows, and the others have equal shares of the rest."""
+    return 0 if part < vectors.PARTS // 100 else 1 + part % (TENANTS - 1)
+
+
 def lines(first, parts_and_values):
-    rows = [f"{id}\t{part}\t{value}\n" for id, (part, value) in enumerate(parts_and_values, first)]
+    rows = [f"{id}\t{part}\t{tenant_of(part)}\t{value}\n"
+            for id, (part, value) in enumerate(parts_and_values, first)]
     return Lines(range(first, first + len(rows)), "".join(rows))
 
 
@@ -48,7 +58,7 @@ class SparseSet:
     with_distance: bool
     language: str  # the text search configuration, for texts
     name: str = ""
-    column_names = ("part",)
+    column_names = ("part", "tenant")
     TEXT_BYTES = 0
 
     @property
@@ -57,7 +67,8 @@ class SparseSet:
 
     @property
     def key(self):
-        return digest(self.base.resolve(), self.base.stat().st_mtime, self.rows, self.language)
+        return digest(self.base.resolve(), self.base.stat().st_mtime, self.rows, self.language,
+                      self.column_names)
 
     @property
     def queries(self):
@@ -134,6 +145,8 @@ def open_set(args):
     dimensions = 0 if has_texts else int(next(iter(kinds.values()))[0].rpartition("/")[2])
     data = SparseSet(Path(args.set).name, base, kinds, args.rows, dimensions, args.metric, args.k,
                      args.distance, args.language)
+    if not has_texts and {"counts", "prefixes"} & set(args.work):
+        raise Failure("the works `counts` and `prefixes` need a set of texts")
     if has_texts:
         if "matches" in args.work:
             raise Failure("the work `matches` needs a set of sparse vectors")
@@ -151,7 +164,7 @@ def open_set(args):
 
 def accuracy(side, exact, *search):
     """Returns the columns that compare the distances of a side with those of the exact query."""
-    if side.method == "gin":
+    if side.method == "gin" or "keyed" in side.flags:
         return {}
     found, reads = zip(*side.db.distances(side.method, *search))
     near = sum(distance <= best[-1] + 1e-6 * abs(best[-1])
@@ -171,6 +184,8 @@ def compare(sides, args, kind, condition=None, with_unfiltered=False, libraries=
     search = number, condition, min(count, args.exact_queries)
 
     def client(side, where, settings=None):
+        if "keyed" in side.flags:
+            settings = {"role": "searcher", "app.tenant": 0}
         return side.client(*sql.keywords(side.data, side.method, number, where), settings)
 
     exact = [distances for distances, _ in first.db.distances(first.method, *search, exact=True)]
@@ -215,6 +230,49 @@ def matches(sides, args):
     if not sides[0].data.kinds[FEW]:
         raise Failure("no term is in exactly three rows")
     return compare(sides, args, FEW, sql.shares_term(sides[0].data))
+
+
+def time_statements(sides: list[Postgres], args: Namespace, name: str,
+                    statement: Callable[[SparseSet, str, int], tuple[str, str]]) -> list[dict]:
+    """Returns the rows of a table for a function of sql.py that makes its own queries."""
+    workers = [side.client(*statement(side.data, side.method, args.queries)) for side in sides]
+    for worker in workers:
+        worker.latencies(count=max(args.queries, 6))
+    times = alternate(workers, args.rounds,
+                      lambda worker: cpu_seconds(worker, args.queries, NO_LIMIT), name)
+    for side in sides:
+        side.stop_workers()
+    return [{"side": side.label, "query": name, "cpu_us": 1e6 * np.median(seconds),
+             **ratio(seconds, times[0])} for side, seconds in zip(sides, times)]
+
+
+def counts(sides: list[Postgres], args: Namespace) -> list[dict]:
+    return time_statements(sides, args, "count of 1 % of the rows", sql.count_matches)
+
+
+def prefixes(sides: list[Postgres], args: Namespace) -> list[dict]:
+    return time_statements(sides, args, "prefix of three letters", sql.best_for_prefix)
+
+
+def vacuum(sides: list[Postgres], args: Namespace) -> list[dict]:
+    """Each round deletes another 1 % of the rows, in copies of the clusters."""
+    def delete_and_vacuum(copy: Postgres) -> tuple[float, float, int]:
+        copy.db.delete_parts(vectors.PARTS // 100)
+        copy.db.checkpoint()
+        start = copy.db.wal_position()
+        return *copy.timed(copy.db.vacuum), copy.db.wal_position() - start
+
+    with contextlib.ExitStack() as stack:
+        copies = [stack.enter_context(side.fork(side.label)) for side in sides]
+        for copy in copies:
+            copy.restart()
+        results = alternate(copies, args.rounds, delete_and_vacuum, "VACUUM")
+    for side in sides:
+        side.restart()
+    return [{"side": side.label, "vacuum_s": np.median(own[:, 0]),
+             "vacuum_cpu_s": np.median(own[:, 1]), "vacuum_wal_mb": np.median(own[:, 2]) / MB,
+             **ratio(own[:, 0], results[0][:, 0])}
+            for side, own in zip(sides, results)]
 
 
 def build(sides, args):
@@ -297,8 +355,9 @@ def inserts(data, sides, args):
 
 
 def measure(data, sides, args):
-    if isinstance(sides[0], Tantivy) or sides[0].method == "gin":
-        raise Failure("the first side gives the exact distances, so it cannot be gin or tantivy")
+    if isinstance(sides[0], Tantivy) or {"gin", "keyed"} & sides[0].flags:
+        raise Failure("the first side gives the exact distances, so it cannot be gin, keyed or "
+                      "tantivy")
     libraries = [side for side in sides if isinstance(side, Tantivy)]
     sides = [side for side in sides if side not in libraries]
     if libraries and data.type != "tsvector":
@@ -308,19 +367,24 @@ def measure(data, sides, args):
     for side in sides:
         if side.method not in methods:
             raise Failure(f"{side.label}: {data.source} needs the index {' or '.join(methods)}")
+        if "keyed" in side.flags and set(args.work) - {"search", "build", "vacuum"}:
+            raise Failure(f"{side.label}: keyed is only for the works search, build and vacuum")
         if "untuned" not in side.flags:  # the dimensions say nothing about the size of a vector
             side.settings.setdefault("maintenance_work_mem",
                                      server.build_memory(replace(data, dimensions=1000)))
     if set(args.work) - {"load", "inserts"}:
         for side in sides:
-            side.open(data)
+            side.open(data, ["tenant"] if "keyed" in side.flags else [])
+            if "keyed" in side.flags:
+                side.db.separate_tenants()
         if "build" in args.work:
             tables["build"] = build(sides, args)
         for side in sides:
             side.prepare_searches()
         if "search" in args.work:
             tables["search"] = search(sides, libraries, args)
-        tables |= {work.__name__: work(sides, args) for work in (filters, matches)
+        tables |= {work.__name__: work(sides, args)
+                   for work in (filters, matches, counts, prefixes, vacuum)
                    if work.__name__ in args.work}
         if "replace" in args.work:
             tables["replace"] = [replace_rows(side) for side in sides]

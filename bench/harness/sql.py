@@ -5,6 +5,7 @@ and the numeric columns of the data set. If `v` is a tsvector, it is generated f
 """
 import struct
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 import psycopg
@@ -174,6 +175,30 @@ def keywords(data, method, kind, condition=None):
     return (f"SELECT {parameter} {queries} AND v <> '' ORDER BY id",  # not only stop words
             f"SELECT id, {score} AS negative_score FROM items WHERE {match} "
             f"AND {condition or 'true'} ORDER BY negative_score LIMIT {data.k}")
+
+
+def count_matches(data: Any, method: str, count: int) -> tuple[str, str]:
+    """The number of rows with a lexeme, for `count` lexemes that about 1 % of the rows have."""
+    sample = min(data.rows, 20_000)
+    match = ("v @@ $1::text::tsquery" if method == "gin" else
+             "v <#> bm25_query('items', 'simple', $1) < 0")
+    return (f"SELECT word FROM ts_stat('SELECT v FROM items WHERE part < "
+            f"{PARTS * sample // data.rows}') WHERE word ~ '^[a-z]+$' "
+            f"ORDER BY abs(ndoc - {sample // 100}), word LIMIT {count}",
+            f"SELECT count(*)::int FROM items WHERE {match}")
+
+
+def best_for_prefix(data: Any, method: str, count: int) -> tuple[str, str]:
+    """The best rows for the first three letters of `count` of the queries' lexemes."""
+    if method == "gin":
+        parameter, score, match = "(left(word, 3) || ':*')::tsquery", "-ts_rank(v, $1)", "v @@ $1"
+    else:
+        parameter, score = "left(word, 3)", "v <#> bm25_prefix_query('items', 'simple', $1)"
+        match = f"{score} < 0"
+    return (f"SELECT {parameter} FROM queries, unnest(tsvector_to_array(v)) word "
+            f"WHERE word ~ '^[a-z]{{3}}' ORDER BY id, word LIMIT {count}",
+            f"SELECT id, {score} AS negative_score FROM items WHERE {match} "
+            f"ORDER BY negative_score LIMIT {data.k}")
 
 
 def shares_term(data):
@@ -358,6 +383,14 @@ class Database:
                      "ALTER TABLE permissions ADD PRIMARY KEY (person, part)",
                      "VACUUM ANALYZE permissions")
 
+    def separate_tenants(self) -> None:
+        """Lets the role `searcher` see the rows of the tenant in the setting app.tenant."""
+        if not self.value("SELECT to_regrole('searcher')"):
+            self.execute("CREATE ROLE searcher; GRANT SELECT ON items TO searcher; "
+                         "ALTER TABLE items ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON items "
+                         "USING (tenant = current_setting('app.tenant')::int)")
+        self.execute("GRANT SELECT ON queries TO searcher")
+
     def delete_statistics(self):
         self.execute("DELETE FROM pg_statistic WHERE starelid = 'items'::regclass")
 
@@ -424,6 +457,11 @@ class Database:
         self.execute("ALTER TABLE items SET (autovacuum_enabled = off)",
                      f"DELETE FROM items WHERE {condition.column} {condition.operator} "
                      f"{condition.value}")
+
+    def delete_parts(self, count: int) -> None:
+        """Deletes the rows with the `count` lowest values of `part` that are left."""
+        self.execute("ALTER TABLE items SET (autovacuum_enabled = off)",
+                     f"DELETE FROM items WHERE part < (SELECT min(part) + {count} FROM items)")
 
     def set_aside(self, condition):
         """Moves the rows that pass a Filter to another table, until put_back()."""

@@ -89,6 +89,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "wal_checkpoint_kb": "WAL after a checkpoint (kB)",
     "wal_checkpoint_lz4_kb": "After a checkpoint, with lz4",
     "vacuum_s": "VACUUM time (s)",
+    "vacuum_wal_mb": "WAL of VACUUM (MB)",
     "vacuum_cpu_s": "VACUUM (CPU s)",
     "insert_cpu_s": "Inserts (CPU s)",
     "delete_cpu_s": "Deletes and VACUUM (CPU s)",
