@@ -87,6 +87,17 @@ INSERT INTO fixtures VALUES
 		'hnsw ((least(id / 20, 5)), v vector_l2_ops) WITH (m = 6, bits = 8)',
 		'<->', 'least(id / 20, 5) = 5');
 
+-- Format 10: key columns of ivfflat. The first has an inner list, a split, null keys and a null
+-- vector. The second fixes the forms of further types of keys.
+INSERT INTO fixtures VALUES
+	('ivfflat_keys', 'int8vec(6)', 1300,
+		'ivfflat (tag, id, v int8vec_cosine_ops) INCLUDE (tenant) WITH (bits = 4, rerank = table)',
+		'<=>', $$tag = 'a' AND id > 10 AND tenant > 0$$),
+	('ivfflat_key_types', 'vector(6)', 60,
+		$$ivfflat ((id / 8.0 - 3), ((id - 30)::real), (id > 9), (date '1999-12-01' + id),
+			(timestamp '1999-12-31' + id * interval '1 hour'), (md5(id::text)::uuid), v)$$,
+		'<->', 'id / 8.0 - 3 > -2');
+
 -- Segments with removed rows, and pending rows. Lists and pending rows cross the ends of pages.
 INSERT INTO fixtures VALUES
 	('inverted', 'sparsevec(1000000000)', 120, 'inverted (v sparsevec_ip_ops)', '<#>'),

@@ -202,6 +202,44 @@ is(scalar @{ inverted_file($node, 'longest_idx')->{segments} }, 2,
 	'80 long rows need two segments');
 is_exact('longest', '<#>', q{'{50:1,16050:2}/16100'}, 'a search finds them');
 
+# VACUUM keeps its cache of the free pages while it rewrites full segments.
+my $large_size = sql(q{SELECT pg_relation_size('large_idx')});
+sql('DELETE FROM large WHERE id % 100 = 1; VACUUM (INDEX_CLEANUP on) large');
+is_exact('large', '<#>', $queries[2], 'VACUUM rewrites several full segments');
+cmp_ok(
+	sql(q{SELECT pg_relation_size('large_idx')}),
+	'<',
+	1.3 * $large_size,
+	'each reuses the pages of the one before');
+
+### A prefix of one letter, with 200,000 words in several segments
+
+sql(q{CREATE TABLE texts AS SELECT id, format('a%s a%s', id, id % 7)::tsvector AS v
+		FROM generate_series(1, 200000) id;
+	CREATE INDEX texts_idx ON texts USING inverted (v); ANALYZE texts});
+my $prefix = q{$w$k1=1 b=1 mean_length=2 mean_weight=1 'a5':1 'a'*:1$w$};
+is_exact('texts', '<#>', $prefix, 'a prefix is exact');
+my $private = 'SELECT sum(total_bytes) FROM pg_backend_memory_contexts';
+my ($idle, $searching) = split /\n/, sql(
+	"BEGIN; SET LOCAL work_mem = '64kB'; $private;
+	DECLARE c CURSOR FOR SELECT id FROM texts ORDER BY v <#> $prefix LIMIT 10; MOVE 1 IN c;
+	$private; COMMIT");
+cmp_ok($searching - $idle, '<', 512 * 1024, 'its memory does not grow with its words');
+
+# A canceled search leaves the weights of its prefix behind.
+my $other_prefix = q{SELECT count(*) FROM (SELECT FROM texts WHERE v <#> q < 0 ORDER BY v <#> q
+	LIMIT 100) s} =~ s/\bq\b/\$w\$k1=1 b=1 mean_length=2 mean_weight=1 'a19999'*:1\$w\$/gr;
+my (undef, $counts, $errors) = $node->psql(
+	'postgres',
+	qq{BEGIN; SET LOCAL statement_timeout = 20;
+	SELECT until_canceled(\$\$SELECT FROM texts ORDER BY v <#> $prefix LIMIT 1\$\$);
+	ROLLBACK; $other_prefix;} x 5,
+	on_error_stop => 0);
+is(scalar(() = $errors =~ /canceling statement/g), 5, 'it can be canceled');
+is($counts, join("\n", (11) x 5), 'no search finds the rows of a canceled prefix');
+
+### The counters of the format
+
 # The stream of pending rows passes 4 GB, and the ids of segments and of pending pages 32 bits.
 my %first_pages = (four_gb => int(2**32 / HnswPages::PART_SIZE) - 2, page_ids => 2**32 - 2);
 sql("CREATE TABLE $_ (LIKE small); CREATE INDEX ${_}_idx ON $_ USING inverted (v)")

@@ -95,7 +95,7 @@ foreach my $part (qw(pending rows))
 }
 
 # The cleanup flushes the pending rows, and lists the segments. Those that it has listed are
-# replaced before it counts their removed postings.
+# replaced before it rewrites them.
 my $listed = refill();
 my $last_rows = $listed->{segments}[2]{rows}[0];
 $stopper->start('VACUUM (INDEX_CLEANUP on) t', $last_rows, $listed->{pending}[0], $last_rows);
@@ -197,23 +197,20 @@ my @offsets = map {
 is(scalar(grep { $_ == 0 } @offsets), 0, 'VACUUM has replaced the segments');
 is(scalar(grep { $_ & 0x8000 } @offsets), 9, 'it keeps the killed rows that it has not removed');
 
-### A canceled merge loses no row and no page
+### A canceled rewrite loses no row and no page
 
-my $sources = refill()->{segments};
-my $last = $sources->[2]{lists}[-1];
+my $last = refill()->{segments}[2]{lists}[-1];
 my @sizes;
 foreach my $try (1, 2)
 {
-	# Before it merges, the VACUUM that removes rows reads all lists to count their postings.
-	my @before = $try == 1 ? ($last, $sources->[0]{rows}[0]) : ();
-	$stopper->start('VACUUM (INDEX_CLEANUP on) t', @before, $last);
+	$stopper->start('VACUUM (INDEX_CLEANUP on) t', $last);
 	$stopper->wait_until(q{EXISTS (SELECT FROM pg_locks WHERE locktype = 'tuple')});
 	sql("SELECT pg_cancel_backend($stopper->{pid})");
-	like($stopper->finish, qr/canceling statement/, "merge $try is canceled");
+	like($stopper->finish, qr/canceling statement/, "rewrite $try is canceled");
 	push @sizes, sql(q{SELECT bytes, details['segments'] FROM hnswc_stats('t_idx')});
 }
 like($sizes[0], qr/\|4$/, 'the segments stay');
-is($sizes[1], $sizes[0], 'the second merge uses the pages that the first one has written');
+is($sizes[1], $sizes[0], 'the second rewrite uses the pages that the first one has written');
 is_vacuumed('all rows stay');
 
 ### A long transaction with a cursor
@@ -256,6 +253,35 @@ $node->pgbench(
 			\endif}
 	});
 is(rows_match($node, 't', '<#>'), '0 missed, 0 too many, 0 twice', 'afterwards, it has all rows');
+
+### The same with dictionaries: key columns, nulls, prefixes and the statistics of BM25
+
+sql(q{CREATE TABLE texts (id int, tenant int, words tsvector);
+	CREATE INDEX texts_idx ON texts USING inverted (tenant, words)});
+$node->pgbench(
+	'--no-vacuum --client=4 --transactions=' . scaled(25),
+	0,
+	[qr{failed transactions: 0 }],
+	[qr{^(pgbench: setting random seed.*)?$}],
+	'searches of words are exact beside inserts, deletes and VACUUM',
+	{
+		'039_words' => q{\set first 1000 * :client_id + random(1, 200)
+			\set seed random(1, 1000000)
+			DELETE FROM texts WHERE id BETWEEN :first AND :first + 40;
+			INSERT INTO texts SELECT :first + i, (:seed + i) % 9,
+					CASE WHEN i > 0 THEN test_lexemes(:seed + i, i * 5) END
+				FROM generate_series(0, 25) i;
+			\if :client_id = 0
+			VACUUM (INDEX_CLEANUP on) texts;
+			SELECT hnswc_check('texts_idx', true);
+			\else
+			BEGIN ISOLATION LEVEL REPEATABLE READ;
+			SELECT nullif(test_exact(format($$SELECT words <#> %L FROM texts
+					WHERE tenant IN (:seed %% 10, 4) ORDER BY 1 LIMIT 1 + :seed %% 200$$,
+				bm25_prefix_query('texts', 'simple', 'w50 w99 w' || :seed % 20))), 'same')::int;
+			COMMIT;
+			\endif}
+	});
 
 $main->quit;
 $stopper->quit;

@@ -43,6 +43,7 @@ my %counts; # of what was done
 my $query = 'vector_of($1, 0)';
 my $small = 'm = 5, ef_construction = 12';
 my $computed = 'users_function(v)::vector(16)';
+my $half = 'v::halfvec(16)';
 my ($wide, $wide_query) = (widened('v'), widened($query));
 my ($terms, $terms_query) = ("${wide}::sparsevec(256)", "${wide_query}::sparsevec");
 
@@ -78,12 +79,19 @@ my %indexes = (
 			"hnsw (k, ($wide) vector_cosine_ops) WITH ($small)",
 			"$wide <=> $wide_query",
 			'k IN (0, 1, 2, 3, 4)'
+		],
+		[ "inverted (k, ($terms))", "$terms <#> $terms_query", 'k IN (0, 1, 2, 3, 4)' ],
+		[
+			'inverted (k, words_of(v))',
+			"words_of(v) <#> bm25_prefix_query(''columns'', ''simple'', text_of($query) || ''a'')",
+			'k IN (0, 1, 2, 3, 4)'
 		]
 	],
 	lists => [
 		[ 'ivfflat (v vector_l2_ops)', "v <-> $query" ],
 		[ 'ivfflat (v vector_ip_ops) WITH (bits = 0.5)', "v <#> $query" ],
-		[ 'ivfflat (v vector_cosine_ops) INCLUDE (k) WITH (rerank = index)', "v <=> $query" ]
+		[ 'ivfflat (v vector_cosine_ops) INCLUDE (k) WITH (rerank = index)', "v <=> $query" ],
+		[ "ivfflat (k, ($half) halfvec_l2_ops)", "$half <-> ${query}::halfvec", 'k >= 0' ]
 	],
 	automatic => [
 		[ "ivfflat (($computed))", "$computed <-> $query" ],
@@ -97,7 +105,8 @@ my %indexes = (
 	fresh => [
 		[ 'hnsw (v vector_cosine_ops)', "v <=> $query" ],
 		[ "hnsw (($wide) vector_l2_ops) WITH ($small)", "$wide <-> $wide_query" ],
-		[ 'ivfflat (v vector_l2_ops)', "v <-> $query" ]
+		[ 'ivfflat (v vector_l2_ops)', "v <-> $query" ],
+		[ 'ivfflat (id, k, v vector_ip_ops) WITH (rerank = index)', "v <#> $query", 'id >= 0' ]
 	],
 	arrays => [ [ 'ivfflat (v)', '-max_sim(v, array_of($1, 0))' ] ]);
 my @shared = sort keys %indexes;

@@ -58,6 +58,23 @@ my $ranked = q{SET enable_seqscan = off;
 my $scores = $primary->safe_psql('postgres', $ranked);
 like($scores, qr/\A(\d+\|-[\d.]+\n){20}texts_words_idx\z/, 'BM25: a search on the primary');
 is($standby->safe_psql('postgres', $ranked), $scores, 'BM25: the standby returns the same scores');
+
+# The same with a key column, a prefix and null values, after VACUUM has rewritten the segments.
+$primary->safe_psql(
+	'postgres', q{
+	CREATE TABLE tenants AS SELECT id, id % 3 AS tenant, nullif(words, '') AS words FROM texts;
+	CREATE INDEX ON tenants USING inverted (tenant, words);
+	DELETE FROM tenants WHERE id % 7 = 0;
+	VACUUM (INDEX_CLEANUP on) tenants;
+	INSERT INTO tenants SELECT -id, tenant, words FROM tenants WHERE id < 50});
+$primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
+$ranked = q{SELECT words <#> bm25_prefix_query('tenants', 'simple', 'w7 w4') FROM tenants
+	WHERE tenant = 1 ORDER BY 1 LIMIT 500;};
+is( $standby->safe_psql(
+		'postgres', "SET enable_seqscan = off; $ranked SELECT index FROM hnswc_last_scan()"),
+	$primary->safe_psql(
+		'postgres', "SET enable_indexscan = off; $ranked SELECT 'tenants_tenant_words_idx'"),
+	'BM25: the standby returns the rows of a key');
 like(
 	($standby->psql('postgres', "SELECT bm25_query('$_', 'simple', 'w7')"))[2],
 	qr/ERROR:  cannot access unlogged table "unlogged" during recovery/,

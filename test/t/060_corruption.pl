@@ -22,7 +22,7 @@ my ($patience, $limit) = (20, 300);
 my $page = 8192;
 
 # The kinds of index. `value` is the column's value for row i. `query` is what searches look for,
-# by default the value of a row. Other missing entries have these defaults.
+# by default the value of a row. `key` is a key column. Other missing entries have these defaults.
 my %defaults = (
 	type => 'vector(24)',
 	value => 'test_vector(i, 24)',
@@ -30,6 +30,7 @@ my %defaults = (
 	operator => '<->',
 	options => 'm = 4, ef_construction = 16',
 	include => '',
+	key => '',
 	method => 'hnsw');
 my %cosine = (opclass => 'vector_cosine_ops', operator => '<=>');
 my %bit = (type => 'bit(64)', value => 'hashint8extended(i, 1)::bit(64)');
@@ -96,6 +97,8 @@ my %kinds = (
 	},
 	lists_included =>
 		{ %ivfflat, include => 'INCLUDE (id, u)', options => 'bits = 1, rerank = index' },
+	lists_keys => { %ivfflat, key => 'id', options => 'rerank = index' },
+	lists_tenants => { %ivfflat, %cosine, key => '(id % 3)', options => 'bits = 1' },
 	sparse => {
 		type => 'sparsevec(500)',
 		value => q[format('{%s:1,%s:%s}/500', 1 + i % 100, 101 + i % 37, i)::sparsevec],
@@ -134,13 +137,14 @@ sub table_of
 	my ($type, $value, $opclass, $options, $method, $include) =
 		@{ $kinds{$kind} }{qw(type value opclass options method include)};
 	my $with = $options ? "$include WITH ($options)" : $include;
+	my $columns = join(', ', $kinds{$kind}{key} || (), "v $opclass");
 	return qq{
 		CREATE TABLE $kind (id int, v $type,
 			u uuid GENERATED ALWAYS AS (md5(id::text)::uuid) STORED);
 		INSERT INTO $kind SELECT i, $value FROM generate_series(1, 300) i;
 		INSERT INTO $kind SELECT 300 + n, $value
 			FROM (SELECT n, 7 AS i FROM generate_series(1, 120) n) s;
-		CREATE INDEX ${kind}_idx ON $kind USING $method (v $opclass) $with;
+		CREATE INDEX ${kind}_idx ON $kind USING $method ($columns) $with;
 		INSERT INTO $kind SELECT i, $value FROM generate_series(421, 500) i;
 		INSERT INTO $kind SELECT 500 + n, $value
 			FROM (SELECT n, 9 AS i FROM generate_series(1, 90) n) s;
@@ -315,6 +319,13 @@ sub order_of
 	return "v $operator $query";
 }
 
+# Returns a condition that all rows pass, and with which a search can use the index of a kind.
+sub all_of
+{
+	my ($kind) = @_;
+	return $kinds{$kind}{key} ? "$kinds{$kind}{key} IS NOT NULL" : 'true';
+}
+
 # Returns the statements that are run with an index, after an optional first one, in which TABLE
 # stands for the table's name.
 sub statements
@@ -322,6 +333,7 @@ sub statements
 	my ($kind, $first) = @_;
 	my $value = $kinds{$kind}{value};
 	my $order = order_of($kind);
+	my $all = "$kind WHERE ${\all_of($kind)}";
 	my $check = "SELECT count(*) FROM hnswc_check('${kind}_idx', true);";
 	# searches with a filter read the included columns
 	my @filters = (
@@ -330,6 +342,7 @@ sub statements
 		q{id IN (1, 20, 300, 545) OR md5(id::text)::uuid > }
 			. q{'e0000000-0000-0000-0000-000000000000'});
 	@filters = () unless $kinds{$kind}{opclass} =~ /,/ || $kinds{$kind}{include};
+	@filters = map { "$kinds{$kind}{key} $_" } 'IN (1, 300, 545)', '> 1' if $kinds{$kind}{key};
 	my $filtered = join('',
 		map { "SELECT count(*) FROM (SELECT id FROM $kind WHERE $_ ORDER BY $order LIMIT 10) s;" }
 			@filters);
@@ -340,14 +353,14 @@ sub statements
 	return qq{
 		\\warn AT $kind
 		$first
-		SELECT count(*) FROM (SELECT id FROM $kind ORDER BY $order LIMIT 10) s;
-		SELECT count(*) FROM (SELECT id FROM $kind ORDER BY $order) s;
+		SELECT count(*) FROM (SELECT id FROM $all ORDER BY $order LIMIT 10) s;
+		SELECT count(*) FROM (SELECT id FROM $all ORDER BY $order) s;
 		$filtered
 		$check
 		\\if :ERROR
 		\\else
 		SELECT 'wrong $kind'
-		WHERE ARRAY(SELECT $order FROM $kind ORDER BY 1) <> ARRAY(SELECT unnest(array_agg($order))
+		WHERE ARRAY(SELECT $order FROM $all ORDER BY 1) <> ARRAY(SELECT unnest(array_agg($order))
 			FROM $kind ORDER BY 1);
 		\\if :ERROR
 		\\echo wrong $kind
@@ -364,7 +377,7 @@ sub statements
 		SET enable_indexscan = off; $delete RESET enable_indexscan;
 		\\endif
 		VACUUM $kind;
-		SELECT count(*) FROM (SELECT id FROM $kind ORDER BY $order) s;
+		SELECT count(*) FROM (SELECT id FROM $all ORDER BY $order) s;
 		INSERT INTO $kind SELECT i, $value FROM generate_series(3000, 3060) i;
 		VACUUM $kind;
 		$check
@@ -1002,7 +1015,8 @@ foreach my $kind (@kinds)
 			$copy, qq{
 		REINDEX INDEX ${kind}_idx;
 		SET enable_seqscan = off;
-		SELECT count(*) FROM (SELECT id FROM $kind WHERE id % 5 <> 0 ORDER BY $order) s}),
+		SELECT count(*) FROM (SELECT id FROM $kind WHERE id % 5 <> 0 AND ${\all_of($kind)}
+			ORDER BY $order) s}),
 		$expected{$kind},
 		"$kind: REINDEX repairs the index");
 }

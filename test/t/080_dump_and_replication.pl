@@ -42,7 +42,8 @@ foreach my $class (@classes)
 }
 my $inverted = 'CREATE INDEX ON t USING inverted (s);
 	CREATE INDEX ON t USING inverted (s sparsevec_cosine_ops);
-	CREATE INDEX ON t USING inverted (words)';
+	CREATE INDEX ON t USING inverted (words);
+	CREATE INDEX t_keys ON t USING inverted ((id % 3), s)';
 $node->safe_psql(
 	'postgres', qq{$inverted;
 	UPDATE t SET words = test_lexemes(id, id % 20);
@@ -61,13 +62,18 @@ sub has_inverted
 	return is(
 		$server->safe_psql(
 			$database, q{SELECT string_agg(opcname, ' ' ORDER BY opcname)
-			FROM unnest('{t_s_idx, t_s_idx1, t_words_idx}'::regclass[]) i
+			FROM unnest('{t_s_idx, t_s_idx1, t_words_idx, t_keys}'::regclass[]) i
 				JOIN pg_index ON indexrelid = i
 				JOIN pg_opclass c ON c.oid = indclass[0], hnswc_stats(i) s, hnswc_check(i, true)
 			WHERE s.kind = 'inverted' AND heap_rows = 601}),
-		'sparsevec_cosine_ops sparsevec_ip_ops tsvector_bm25_ops',
+		'inverted_int4_ops sparsevec_cosine_ops sparsevec_ip_ops tsvector_bm25_ops',
 		"$name: inverted indexes");
 }
+my $in_range = q{SELECT id FROM t WHERE id % 3 = 1 AND id > 100
+	ORDER BY h <#> (SELECT h FROM t WHERE id = 7) LIMIT 5};
+my $nearest = $node->safe_psql('postgres', $in_range);
+$node->safe_psql('postgres',
+	'CREATE INDEX t_keys ON t USING ivfflat ((id % 3), id, h halfvec_ip_ops)');
 my $contents = q{SELECT string_agg(t::text, E'\n' ORDER BY id) FROM t};
 my $expected = $node->safe_psql('postgres', $contents);
 
@@ -104,6 +110,10 @@ foreach my $format ('plain', 'custom')
 		scalar(@classes),
 		"$format: all indexes with their options");
 	has_inverted($node, $database, $format);
+	is( $node->safe_psql(
+			$database, "SET enable_sort = off; $in_range; SELECT index FROM hnswc_last_scan()"),
+		"$nearest\nt_keys",
+		"$format: key columns of ivfflat");
 	is($node->safe_psql($database, $rank), "$ranks\nt_words_idx", "$format: a view with BM25");
 	is($node->safe_psql($database, 'TABLE stored_ranks'), $ranks, "$format: a materialized one");
 	foreach my $class (@classes)

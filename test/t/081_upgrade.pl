@@ -111,11 +111,10 @@ like(
 	'hashed words: a search warns');
 is(messages("SELECT fixture_insert(f, 1001, 1010) $hashed"), '', 'hashed words: inserts work');
 my $ranked = sql($ranking);
-is( messages("REINDEX INDEX CONCURRENTLY inverted_bm25_idx; SELECT fixture_verify(f) $hashed"),
+is(messages("REINDEX INDEX CONCURRENTLY inverted_bm25_idx; SELECT fixture_verify(f) $hashed"),
 	'', 'hashed words: REINDEX CONCURRENTLY rebuilds the index');
-is( sql("SET enable_seqscan = off; $ranking; SELECT index FROM hnswc_last_scan()"),
-	"$ranked\ninverted_bm25_idx",
-	'hashed words: the new index has the results of the table');
+is(sql("SET enable_seqscan = off; $ranking; SELECT index FROM hnswc_last_scan()"),
+	"$ranked\ninverted_bm25_idx", 'hashed words: the new index has the results of the table');
 $versions{inverted_bm25} = 10;
 
 foreach my $name (@fixtures)
