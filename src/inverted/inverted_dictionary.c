@@ -116,7 +116,7 @@ decode_entry(const EntryReader *reader, int position, int *at, int length)
 	return entry;
 }
 
-/* Makes an entry that of the reader, whose text already has the bytes that the entry keeps. */
+/* Copies an entry to the reader, whose text already has the bytes that the entry keeps. */
 static inline void
 set_entry(EntryReader *reader, CodedEntry entry)
 {
@@ -301,7 +301,7 @@ raise_wrong_bound(const DictionaryCursor *cursor)
 				   "The page's last term is not the one that its parent has.");
 }
 
-/* Makes the reader's entry that of the cursor, and returns true. */
+/* Sets the cursor's entry from its reader, and returns true. */
 static inline bool
 take_entry(DictionaryCursor *cursor)
 {

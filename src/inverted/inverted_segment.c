@@ -308,7 +308,7 @@ next_entry(PostingCursor *cursor)
 	return true;
 }
 
-/* Makes the term with this number that of the cursor. Returns false if a page has been reused. */
+/* Advances the cursor to the term with this number. Returns false if a page has been reused. */
 static bool
 begin_term(PostingCursor *cursor, BlockNumber block, int32 number)
 {

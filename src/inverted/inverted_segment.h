@@ -36,7 +36,7 @@ typedef struct RowPage
 /* Reads a segment's root. Returns false if it has been reused. */
 extern bool inverted_segment_open(InvertedSegment *segment, InvertedStore *store,
 								  const SegmentRef *ref);
-/* Likewise, but does not copy `pages`, so only the dictionary can be read. */
+/* Reads a root without copying `pages`, so only the dictionary can be read. */
 extern bool inverted_segment_open_dictionary(InvertedSegment *segment, InvertedStore *store,
 											 const SegmentRef *ref);
 /* Returns a new list of the blocks of all its pages, or NIL if one has been reused. */

@@ -127,7 +127,7 @@ end_list(SegmentWriter *writer)
 	writer->count = 0;
 }
 
-/* Makes a term that of the last list, unless it is already. */
+/* Begins the list of a term, unless the last list has this term. */
 static void
 begin_list(SegmentWriter *writer, Term term)
 {

@@ -19,7 +19,7 @@
  */
 #define VOCABULARY_FACTOR 60
 
-/* Bytes of such a term: in memory, and in a dictionary. */
+/* Mean bytes of an English word: in memory, and in a dictionary. */
 #define WORD_BYTES 9
 #define DICTIONARY_ENTRY_BYTES 6
 

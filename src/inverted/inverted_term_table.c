@@ -72,7 +72,7 @@ hash_text(ByteString text)
 #define ST_DEFINE
 #include "lib/sort_template.h"
 
-/* Both arrays may be less than half full, and that of the slots is copied when it grows. */
+/* Both arrays may be less than half full, and the slots are copied when their array grows. */
 double
 inverted_table_memory(double nterms, double nbytes)
 {

@@ -1,5 +1,5 @@
 /*
- * bm25_terms.h: a tsvector and a bm25_weights as terms (terms.h), and the score of such a row.
+ * bm25_terms.h: a tsvector and a bm25_weights as terms (terms.h), and their score.
  */
 #ifndef HNSWC_BM25_TERMS_H
 #define HNSWC_BM25_TERMS_H
