@@ -16,7 +16,7 @@
 #include "utils/tuplesort.h"
 #include "utils/typcache.h"
 
-/* What the processes share. The centroid follows, and then a Sharedsort. */
+/* The shared memory of a build. The centroid follows, and then a Sharedsort. */
 typedef struct OrderedShared
 {
 	uint32 centroid_id;

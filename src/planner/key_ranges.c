@@ -1,7 +1,7 @@
 /*
  * key_ranges.c: chooses between an ivfflat index with key columns and other vector indexes.
  *
- * The time of a range scan grows with the matching rows, and that of a graph search falls. The
+ * The time of a range scan grows with the matching rows, while a graph search gets faster. The
  * planner's costs cannot tell where they cross, because they count cached pages as reads. So the
  * searches are compared by the costs of scan/strategy.h, and the slower ones are withdrawn.
  *

@@ -23,7 +23,7 @@ extern KeySet *key_set_create(const OrderedColumns *columns, const ScanKeyData *
 extern bool key_set_is_lossy(const KeySet *set);
 /* Advances `key` to the least member that is not less than it. Returns false if there is none. */
 extern bool key_set_seek(const KeySet *set, uint8 *key);
-/* Likewise, to the least member that is greater than it. */
+/* Advances `key` to the least member that is greater than it. Returns false if there is none. */
 extern bool key_set_next(const KeySet *set, uint8 *key);
 extern bool key_set_has(const KeySet *set, const uint8 *key);
 /* Writes the greatest member, unless the set is empty. */

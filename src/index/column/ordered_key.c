@@ -137,7 +137,7 @@ greatest_number(const OrderedColumn *column)
 	return PG_INT64_MAX >> BITS_PER_BYTE * (sizeof(int64) + 1 - column->size);
 }
 
-/* Writes the null byte and the value of a column. */
+/* Writes the null byte and the value that has this number. */
 static void
 write_number(const OrderedColumn *column, int64 number, uint8 *to)
 {
@@ -147,7 +147,7 @@ write_number(const OrderedColumn *column, int64 number, uint8 *to)
 	memcpy(to + 1, (uint8 *) (&bytes + 1) - (column->size - 1), column->size - 1);
 }
 
-/* Likewise for a value of the column's own type. */
+/* Writes the null byte and a value of the column's own type. */
 static void
 write_value(const OrderedColumn *column, Datum value, uint8 *to)
 {

@@ -4,8 +4,8 @@
  *
  * All keys of an index have the same size. Equal values have equal bytes, and memcmp() orders keys
  * by their first column, then by the second one, and so on. Each column begins with a byte that is
- * 0 for a value and 1 for null. The value follows, with its most significant byte first; that of a
- * null is zero. docs/FORMAT.md lists the forms of the types.
+ * 0 for a value and 1 for null. The value follows, with its most significant byte first; a null
+ * has zeros. docs/FORMAT.md lists the forms of the types.
  *
  * Two forms are lossy: a string is stored as a hash of 64 bits, and a numeric as the nearest
  * float8. The executor has to recheck conditions on such columns (key_set.h).
