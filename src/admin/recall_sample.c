@@ -28,7 +28,6 @@
 #include "index/column/catalog.h"
 #include "index/column/key_columns.h"
 #include "index/column/ordered_key.h"
-#include "library.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
 #include "nodes/makefuncs.h"
@@ -67,8 +66,8 @@ typedef struct RecallState
 	RecallSample *sample;
 	Relation index;
 	TargetSql sql;
-	KeyColumns *key_columns; /* of a graph; otherwise NULL */
-	OrderedColumns ordered;  /* those of another kind */
+	KeyColumns *key_columns; /* if their classes have hash functions; otherwise NULL */
+	OrderedColumns ordered;  /* any other key columns */
 	FmgrInfo distance;
 	int in_use; /* the beam width of the session's searches */
 	int limit;  /* rows to search for: a query that is a row also finds itself */
@@ -459,7 +458,7 @@ recall_measure(RecallSample *sample)
 	if (!sample->is_calibration)
 		state.in_use = target_beam_width(state.index);
 	SPI_connect();
-	if (kind_of(state.index)->id == KIND_GRAPH)
+	if (OidIsValid(index_getprocid(state.index, 1, HNSWC_HASH_PROC)))
 		state.key_columns = key_columns_open(state.index, state_get(state.index));
 	else
 		ordered_key_open(state.index, &state.ordered);

@@ -70,7 +70,7 @@
 #define ORDERED_DEVIATIONS 2.0
 
 /* With key columns: cost of each row in the range of a step. */
-#define COST_OF_ORDERED_ROW 0.04
+#define COST_OF_ORDERED_ROW 0.055
 
 /* Cost of a leaf of average length. */
 #define COST_OF_FULL_LEAF (COST_OF_LEAF + IVF_LIST_ROWS * COST_OF_SCANNED_CODE)

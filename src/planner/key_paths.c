@@ -165,9 +165,10 @@ key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 			values[clause->indexcol] = n;
 	}
 	if (vector > 0 && handler_kind(index)->has_key_ranges)
-		return clauses != NIL && linitial_node(IndexClause, clauses)->indexcol == 0;
-	for (int column = 0; column < vector; column++)
-		keys *= values[column];
+		keys = clauses != NIL && linitial_node(IndexClause, clauses)->indexcol == 0;
+	else
+		for (int column = 0; column < vector; column++)
+			keys *= values[column];
 	return keys > 0 && term_access_allows(root, index, clauses) ? keys : 0;
 }
 

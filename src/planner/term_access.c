@@ -178,7 +178,7 @@ term_access_allows(PlannerInfo *root, const IndexOptInfo *info, const List *clau
 	{
 		const RestrictInfo *condition = lfirst(cell);
 
-		if (kind_of(index)->stores_terms && !options_of(index)->reveal_counts &&
+		if (!options_of(index)->reveal_counts &&
 			condition->security_level < root->qual_security_level &&
 			!list_member(used, condition->clause) &&
 			find_fixed_key(index, for_table_1(condition->clause, info->rel)) != NULL)

@@ -42,7 +42,7 @@ extern TermAccess term_access_of(Relation index, const List *others, const List 
 extern void term_access_restrict(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * Returns false if a scan of an inverted index with these IndexClauses would leave a policy's
+ * Returns false if a scan of an index of any kind with these IndexClauses would leave a policy's
  * condition on a key column to its filter. It could then read the keys of other users.
  */
 extern bool term_access_allows(PlannerInfo *root, const IndexOptInfo *index, const List *clauses);

@@ -60,5 +60,26 @@ SELECT searched(p), rows_removed(p), p -> 'Actual Rows' = '10',
 	FROM plan_of('SELECT id FROM t WHERE at > 100 AND loud(tenant)
 		ORDER BY v <-> ''[0,0]'' LIMIT 10') p;
 RESET ROLE;
+
+-- A user's own equality on a later key column does not replace the list of a policy.
+DROP TABLE t;
+CREATE TABLE t AS SELECT 1 AS shelf, i % 4 AS tenant, ARRAY[i, 0]::vector(2) AS v
+	FROM generate_series(1, 2000) i;
+CREATE INDEX graphs ON t USING hnsw (shelf, tenant, v vector_l2_ops);
+CREATE INDEX leaves ON t USING ivfflat (shelf, tenant, v vector_ip_ops);
+GRANT SELECT ON t TO regress_key_tenant;
+CREATE POLICY own ON t USING (tenant = ANY (ARRAY(SELECT generate_series(0, 1))));
+ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+SET ROLE regress_key_tenant;
+SET enable_sort = off;
+CREATE FUNCTION pg_temp.removed(op text, tenant int) RETURNS numeric LANGUAGE sql
+RETURN rows_removed(plan_of(format(
+	'SELECT FROM t WHERE shelf = 1 AND tenant = %s ORDER BY v %s ''[0,0]'' LIMIT 1', tenant, op)));
+-- tenant 3 has hidden rows, and 99 has none
+SELECT op, pg_temp.removed(op, 3) = pg_temp.removed(op, 99) FROM unnest('{<->,<#>}'::text[]) op;
+SET hnswc.rewrite = off;
+SELECT op, pg_temp.removed(op, 3) = pg_temp.removed(op, 99) FROM unnest('{<->,<#>}'::text[]) op;
+DROP FUNCTION pg_temp.removed;
+RESET ROLE;
 DROP TABLE t;
 DROP ROLE regress_key_tenant;
