@@ -43,7 +43,7 @@ foreach my $class (@classes)
 my $inverted = 'CREATE INDEX ON t USING inverted (s);
 	CREATE INDEX ON t USING inverted (s sparsevec_cosine_ops);
 	CREATE INDEX ON t USING inverted (words);
-	CREATE INDEX t_keys ON t USING inverted ((id % 3), s)';
+	CREATE INDEX t_s_keys ON t USING inverted ((id % 3), s)';
 $node->safe_psql(
 	'postgres', qq{$inverted;
 	UPDATE t SET words = test_lexemes(id, id % 20);
@@ -62,7 +62,7 @@ sub has_inverted
 	return is(
 		$server->safe_psql(
 			$database, q{SELECT string_agg(opcname, ' ' ORDER BY opcname)
-			FROM unnest('{t_s_idx, t_s_idx1, t_words_idx, t_keys}'::regclass[]) i
+			FROM unnest('{t_s_idx, t_s_idx1, t_words_idx, t_s_keys}'::regclass[]) i
 				JOIN pg_index ON indexrelid = i
 				JOIN pg_opclass c ON c.oid = indclass[0], hnswc_stats(i) s, hnswc_check(i, true)
 			WHERE s.kind = 'inverted' AND heap_rows = 601}),
