@@ -39,18 +39,24 @@ key_expression(Relation index, int column)
 
 /*
  * Returns true if an index tells all values of a key column apart. It stores a numeric as a float8,
- * so neighbors with more digits share their postings. Equal hashes of strings are too rare to
- * count.
+ * so neighbors with more digits, or beyond its range, share their postings. Equal hashes of strings
+ * are too rare to count.
  */
 static bool
 separates_values(Relation index, int column, Node *key)
 {
 	int32 typmod = exprTypmod(key);
+	int precision;
+	int scale;
 
 	if (index->rd_opcintype[column] != NUMERICOID)
 		return true;
 	(void) getBaseTypeAndTypmod(exprType(key), &typmod);
-	return typmod >= VARHDRSZ && (typmod - VARHDRSZ) >> 16 <= DBL_DIG;
+	if (typmod < VARHDRSZ)
+		return false;
+	precision = (typmod - VARHDRSZ) >> 16;
+	scale = (((typmod - VARHDRSZ) & 0x7FF) ^ 0x400) - 0x400; /* 11 bits with a sign */
+	return precision <= DBL_DIG && -scale >= DBL_MIN_10_EXP && precision - scale <= DBL_MAX_10_EXP;
 }
 
 /* Returns the key column that a condition on table 1 fixes, or NULL. */

@@ -208,6 +208,30 @@ SET LOCAL row_security = off;
 SELECT bm25_query('t', 'simple', 'w1');
 ROLLBACK;
 
+-- An index tells numeric keys apart only within the range of a float8.
+CREATE FUNCTION hides_neighbor(type text, own numeric, other numeric) RETURNS bool
+LANGUAGE plpgsql AS $$
+DECLARE
+	is_hidden bool;
+BEGIN
+	EXECUTE format('CREATE TABLE numbered (tenant %s, words tsvector)', type);
+	CREATE INDEX ON numbered USING inverted (tenant, words);
+	INSERT INTO numbered VALUES (other, 'merger');
+	ALTER TABLE numbered ENABLE ROW LEVEL SECURITY;
+	EXECUTE format('CREATE POLICY own ON numbered USING (tenant = %L)', own);
+	GRANT SELECT ON numbered TO regress_searcher;
+	SET LOCAL ROLE regress_searcher;
+	EXECUTE $q$SELECT replace(bm25_query('numbered', 'simple', 'merger')::text, 'merger', 'unknown')
+		= bm25_query('numbered', 'simple', 'unknown')::text$q$ INTO is_hidden;
+	RESET ROLE;
+	DROP TABLE numbered;
+	RETURN is_hidden;
+END $$;
+SELECT type, hides_neighbor(type, own, other) FROM (VALUES
+	('numeric(3, 2)', 1, 1.01),
+	('numeric(3, 400)', 1e-399, 2e-399),
+	('numeric(3, -400)', 1e400, 2e400)) keys (type, own, other);
+
 -- With FORCE, the owner has the statistics of all rows, but no index.
 ALTER TABLE t OWNER TO regress_proprietor, FORCE ROW LEVEL SECURITY;
 SET ROLE regress_proprietor;
