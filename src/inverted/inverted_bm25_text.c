@@ -87,21 +87,24 @@ common_length(Bm25Lexeme a, Bm25Lexeme b)
 
 /*
  * Returns the prefix for a word with these stems. A dictionary may give several, and the nearest
- * one counts. If none begins like the word, as after unaccent, the first one is the prefix.
+ * one counts. It is itself the prefix if it does not begin like the word, or if they part at a
+ * letter outside of ASCII. The dictionary has then probably removed an accent, as it has in all
+ * rows, and the common beginning could be a single letter of a long word.
  */
 static Bm25Lexeme
 choose_prefix(const text *word, Lexemes stems)
 {
 	const char *lower = str_tolower(VARDATA(word), VARSIZE(word) - VARHDRSZ, DEFAULT_COLLATION_OID);
 	Bm25Lexeme prefix = {.text = lower, .length = (int) strlen(lower)};
-	int longest = 0;
+	const Bm25Lexeme *nearest = stems.all;
 
-	for (int i = 0; i < stems.n; i++)
-		longest = Max(longest, common_length(prefix, stems.all[i]));
-	if (longest > 0)
-		prefix.length = longest;
-	else if (stems.n > 0)
-		prefix = stems.all[0];
+	for (int i = 1; i < stems.n; i++)
+		if (common_length(prefix, stems.all[i]) > common_length(prefix, *nearest))
+			nearest = &stems.all[i];
+	if (stems.n > 0)
+		prefix.length = common_length(prefix, *nearest);
+	if (stems.n > 0 && (prefix.length == 0 || IS_HIGHBIT_SET(lower[prefix.length])))
+		prefix = *nearest;
 	prefix.weight = 1;
 	prefix.is_prefix = true;
 	return prefix;

@@ -212,6 +212,12 @@ SELECT ts_headline('english', 'The flood plains flooded', query::tsquery)
 	FROM bm25_prefix_query('items', 'english', 'floods pla') query;
 SELECT 'w77777'::tsvector @@ bm25_query('items', 'simple', string_agg('w' || i, ' '))::tsquery
 	AS has_one_of_many FROM generate_series(1, 100000) i;
+SELECT weights::tsquery::text = quote_literal(longest) AS has_longest_word
+	FROM repeat('x', 2047) longest,
+		CAST(format('k1=1 b=1 mean_length=1 mean_weight=1 %L:1', longest) AS bm25_weights) weights;
+SELECT ('k1=1 b=1 mean_length=1 mean_weight=1 '
+		|| string_agg(format('%L:1', i || repeat('x', 2000)), ' '))::bm25_weights::tsquery IS NULL
+	FROM generate_series(1, 600) i;
 SELECT 'a'::tsvector @@ bm25_query('items', 'english', 'a');
 
 -- The last word is a prefix, unless the text ends with something else.
@@ -226,6 +232,9 @@ CREATE TEXT SEARCH DICTIONARY synonyms (TEMPLATE = synonym, SYNONYMS = synonym_s
 CREATE TEXT SEARCH CONFIGURATION with_synonyms (COPY = simple);
 ALTER TEXT SEARCH CONFIGURATION with_synonyms ALTER MAPPING FOR asciiword WITH synonyms, simple;
 SELECT bm25_prefix_query('items', 'with_synonyms', 'indices')::tsquery;
+-- if the dictionary has removed an accent, the prefix does not end there
+SELECT bm25_prefix_query('items', 'german', query)::tsquery
+	FROM unnest(ARRAY[U&'H\00E4user', U&'alte B\00FCch', U&'Stra\00DFe']) query;
 
 -- Only an inverted index can have the operator class.
 CREATE OPERATOR CLASS graph_bm25_ops FOR TYPE tsvector USING hnsw AS
