@@ -509,9 +509,7 @@ def create(args, stack):
                 raise Failure(f"{text} cannot be a side of this measurement")
         except Unavailable as reason:
             say(f"skipping {text}: {reason}")
-    # sides with other key columns take other filters, so they can share a row of a table
-    names = {(side.label, *getattr(side, "keys", ())) for side in sides}
-    if not sides or len(names) < len(sides):
+    if not sides or len({side.label for side in sides}) < len(sides):
         raise Failure("a run needs sides, with different names: see label= in bench/README.md")
     if not is_basic and any(side.memory_limit or "halfvec" in side.flags for side in sides):
         raise Failure("only `search`, `build` and `changes` accept the words memory= and halfvec")

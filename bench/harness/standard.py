@@ -46,12 +46,9 @@ STANDARD = {
                                f"--filter {filters}"
        for suffix, filters in (("", "dictionary=query dictionary=1"),
                                ("-length", "length=query length=21"))},
-    "filter-ranges": f"search {MINILM} qdrant hnswc "
-                     + "".join(f"hnswc,ivfflat,keyed={keys},label=ivfflat-keys "
-                               for keys in ("part", "dictionary", "length", "category+part"))
-                     + f"{SHORT} --queries 200 --recall 0.99 --filter 0.5 0.1 0.02 0.01 0.001 "
-                       "category=1 category=1+0.4 dictionary=1 length=query length=21 length>=120 "
-                       "length<30",
+    # only one column, because Qdrant loses speed and recall if several have payload indexes
+    "filter-ranges": f"search {MINILM} hnswc,ivfflat,keyed hnswc qdrant {SHORT} --queries 200 "
+                     "--recall 0.99 --filter 0.5 0.1 0.02 0.01 0.001",
     "joins": f"joins {FASHION} hnswc pgvector --seconds 0.02",
     "cloud": f"cloud {MINILM} {ALL_INDEXES} --work search --recall 0.95",
     "cloud-work": f"cloud {MINILM} hnswc hnswc,grown hnswc,ivfflat --memory 8",

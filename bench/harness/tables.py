@@ -8,7 +8,7 @@ LABELS = {  # what the documents call the values of key columns; other values ke
     "hnswc grown": "hnswc hnsw, grown",
     "hnswc keyed": "hnswc hnsw with a key column",
     "hnswc ivfflat included": "hnswc ivfflat with INCLUDE",
-    "ivfflat-keys": "hnswc ivfflat with key columns",
+    "hnswc ivfflat keyed": "hnswc ivfflat with a key column",
     "hnswc gin": "GIN with ts_rank",
     "pgvector": "pgvector hnsw",
     "pgvector halfvec": "pgvector hnsw on halfvec",

@@ -458,7 +458,7 @@ recall_measure(RecallSample *sample)
 	if (!sample->is_calibration)
 		state.in_use = target_beam_width(state.index);
 	SPI_connect();
-	if (OidIsValid(index_getprocid(state.index, 1, HNSWC_HASH_PROC)))
+	if (key_columns_are_hashed(state.index))
 		state.key_columns = key_columns_open(state.index, state_get(state.index));
 	else
 		ordered_key_open(state.index, &state.ordered);

@@ -15,6 +15,8 @@
 #include "distance/half.h"
 #include "index/column/catalog.h"
 #include "index/column/included_columns.h"
+#include "index/column/key_columns.h"
+#include "index/column/ordered_key.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "quantize/metric.h"
@@ -203,6 +205,8 @@ options_params(Relation index, IndexParams *params)
 	element_check_columns(index);
 	type = element_type(index, 0);
 	catalog_check_opclass(index);
+	if (!key_columns_are_hashed(index))
+		ordered_key_check_types(index);
 	column_params(index, type, column_dims(index, type), params);
 	params->kind->choose_params(options_of(index), type, is_table_cheap(index, params->spec.dims),
 								params);

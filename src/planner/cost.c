@@ -195,19 +195,17 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 }
 
 bool
-path_is_filter_indexed(const IndexOptInfo *info)
+path_is_filter_indexed(const IndexPath *path)
 {
-	const RelOptInfo *rel = info->rel;
+	const RelOptInfo *rel = path->indexinfo->rel;
 	Bitmapset *filtered = NULL;
 	ListCell *cell;
 
-	if (rel->baserestrictinfo == NIL)
-		return false;
 	foreach (cell, rel->baserestrictinfo)
-		pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &filtered);
-	for (int i = 0; i < handler_vector_column(info); i++)
-		filtered =
-			bms_del_member(filtered, info->indexkeys[i] - FirstLowInvalidHeapAttributeNumber);
+		if (!is_redundant_with_indexclauses(lfirst(cell), path->indexclauses))
+			pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &filtered);
+	if (filtered == NULL)
+		return false;
 	foreach (cell, rel->indexlist)
 	{
 		const IndexOptInfo *other = lfirst_node(IndexOptInfo, cell);
@@ -251,12 +249,13 @@ are_vectors_inline(const PlannerInfo *root, const IndexOptInfo *info)
  * reading them, and the two errors cancel.
  */
 static double
-heap_page_cost(const PlannerInfo *root, const IndexOptInfo *info)
+heap_page_cost(const PlannerInfo *root, const IndexPath *path)
 {
+	const IndexOptInfo *info = path->indexinfo;
 	const RelOptInfo *rel = info->rel;
 	double random_cost;
 
-	if (!path_is_filter_indexed(info) || !are_vectors_inline(root, info))
+	if (!path_is_filter_indexed(path) || !are_vectors_inline(root, info))
 		return 0;
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);
 	return random_cost * Max(0.0, 1.0 - rel->pages / Max(rel->tuples, 1.0));
@@ -412,10 +411,9 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 						model.reranked * model.first_rerank +
 						(use == PATH_LAST_RESORT ? LAST_RESORT_COST : 0);
 	model.rows *= keys;
-	*indexTotalCost =
-		*indexStartupCost +
-		model.rows * (row_visits * (model.visit + model.page) +
-					  selectivity * (model.rerank + heap_page_cost(root, path->indexinfo)));
+	*indexTotalCost = *indexStartupCost +
+					  model.rows * (row_visits * (model.visit + model.page) +
+									selectivity * (model.rerank + heap_page_cost(root, path)));
 	*indexSelectivity = generic.indexSelectivity * selectivity;
 	*indexPages = pages;
 	/* this also catches a NaN cost, with which the planner would choose an arbitrary path */

@@ -18,11 +18,10 @@
 extern Cost path_cost_at_limit(const PlannerInfo *root, const Path *path);
 
 /*
- * Returns true if a non-vector index of the table, such as a btree, has a column that the query's
- * conditions use. The key columns of the vector index `info` do not count: `info` filters by them
- * itself.
+ * Returns true if a non-vector index of the table, such as a btree, has a column that the filter of
+ * a path uses. Its index conditions do not count.
  */
-extern bool path_is_filter_indexed(const IndexOptInfo *info);
+extern bool path_is_filter_indexed(const IndexPath *path);
 
 /* If path_cost_at_limit() exceeds `most`, sets both costs of the path to that. */
 extern void path_cap_cost(const PlannerInfo *root, Path *path, Cost most);

@@ -101,7 +101,7 @@ is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
 		if (!is_redundant_with_indexclauses(lfirst(cell), keyed->indexclauses))
 			others = lappend(others, lfirst(cell));
 	selectivity = clauselist_selectivity(root, others, 0, JOIN_INNER, NULL);
-	return path_is_filter_indexed(info) &&
+	return path_is_filter_indexed(keyed) &&
 		   selectivity * selectivity * info->rel->tuples < Max(root->limit_tuples, EXPECTED_LIMIT);
 }
 

@@ -70,15 +70,20 @@ cost_to_search(const VectorScan *so, double selectivity)
 {
 	double passed = (double) (so->counters.examined - so->results.ndropped);
 	double wanted = scan_next_step(so, passed, false);
+	double failing;
 
 	if ((so->nodes.is_direct || so->nodes.join != NULL) && so->cutoff == NULL &&
 		passed < so->order.limit)
 		wanted = so->order.limit;
 	wanted = Max(wanted - passed, 1);
+	failing = wanted / selectivity - wanted;
+	/* the keys may have far fewer rows than the table, which other strategies read */
+	if (so->state->params.nkeys > 0)
+		failing = Min(failing, Max(so->nrows - (double) so->counters.examined, 0));
 	return (SearchCost){
 		so->search->first_cost(so, wanted, selectivity * scan_inline_selectivity(so)) +
 			wanted * so->search->row_cost,
-		(wanted / selectivity - wanted) * (cost_of_test(so) + so->search->row_cost)};
+		failing * (cost_of_test(so) + so->search->row_cost)};
 }
 
 /*

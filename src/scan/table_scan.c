@@ -144,10 +144,22 @@ add_if_unindexed(VectorScan *so, const ItemPointerData *tid, int kinds)
 		output_add(&so->output, tid, verdict == ROW_IS_NULL ? INFINITY : DBL_MAX);
 }
 
+/* Returns true if the scan has an index condition on the vector, which can only be IS NOT NULL. */
+static bool
+excludes_nulls(const VectorScan *so)
+{
+	int n = so->desc->numberOfKeys;
+
+	/* the conditions are ordered by their columns */
+	return n > 0 && so->desc->keyData[n - 1].sk_attno > so->state->params.nkeys;
+}
+
 void
 rows_add_vectorless(VectorScan *so, RowPlace place, const ItemPointerData *tid, bool is_null)
 {
 	CHECK_FOR_INTERRUPTS();
+	if (is_null && excludes_nulls(so))
+		return;
 	if (!(so->nodes.marks & (is_null ? LEFT_OUT_NULLS_FAIL : LEFT_OUT_ZEROS_FAIL)) &&
 		rows_test(so, place, tid))
 		output_add(&so->output, tid, is_null ? INFINITY : DBL_MAX);

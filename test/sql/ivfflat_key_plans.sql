@@ -20,6 +20,12 @@ SELECT c, index_for(c) FROM unnest(ARRAY['at > 59950', 'at > 0', 'owner > 0']) c
 SELECT run('EXECUTE recent(59950)', 5), run('EXECUTE recent(0)', 1);
 SELECT generic_plans > 0 FROM pg_prepared_statements WHERE name = 'recent';
 
+-- A B-tree is better for a narrow condition that cannot be an index condition.
+BEGIN;
+CREATE INDEX ON t (at);
+SELECT index_for('at > 0 AND (at < 150 OR at > 59850)');
+ROLLBACK;
+
 -- A graph is faster for most of the table, and if a B-tree has a much narrower condition.
 CREATE INDEX graph ON t USING hnsw (v vector_l2_ops) WITH (m = 8, ef_construction = 16);
 CREATE INDEX ON t (at);
@@ -60,6 +66,35 @@ SELECT searched(p), rows_removed(p), p -> 'Actual Rows' = '10',
 	FROM plan_of('SELECT id FROM t WHERE at > 100 AND loud(tenant)
 		ORDER BY v <-> ''[0,0]'' LIMIT 10') p;
 RESET ROLE;
+
+-- A filter that few of a tenant's rows pass does not make the scan read the other tenants' rows.
+DROP TABLE t;
+CREATE TABLE t AS SELECT i % 150 AS tenant, hashint4(i) / 2 ^ 32 + 0.5 AS rating,
+	CASE WHEN i % 450 <> 3 THEN ARRAY[hashint4(-i), i]::vector END::vector(2) AS v
+	FROM generate_series(1, 30000) i;
+CREATE INDEX ON t USING ivfflat (tenant, v);
+VACUUM ANALYZE t;
+SELECT count(*) FILTER (WHERE searched(p) = 'none'), max(rows_removed(p))
+	FROM generate_series(0, 20) tenant, plan_of(format('SELECT FROM t
+		WHERE tenant = %s AND rating < 0.01 ORDER BY v <-> ''[0,0]'' LIMIT 10', tenant)) p;
+
+-- IS NOT NULL keeps nulls out in a parallel worker, too, which gets no flags from the planner.
+CREATE TABLE tenants (id int PRIMARY KEY, tenant int);
+INSERT INTO tenants SELECT i, i FROM generate_series(0, 19) i;
+ANALYZE tenants;
+BEGIN;
+SELECT set_config(name, 'on', true) FROM pg_settings
+	WHERE name IN ('force_parallel_mode', 'debug_parallel_query');
+SET LOCAL enable_seqscan = off;
+SET LOCAL enable_sort = off;
+SET LOCAL parallel_setup_cost = 0;
+SET LOCAL parallel_tuple_cost = 0;
+SELECT v IS NULL FROM t WHERE tenant = 3 AND v IS NOT NULL
+	ORDER BY v <-> '[0,0]' OFFSET 131 LIMIT 5;
+SELECT v IS NULL FROM t JOIN tenants USING (tenant) WHERE id = 3 AND v IS NOT NULL
+	ORDER BY v <-> '[0,0]' OFFSET 131 LIMIT 5;
+COMMIT;
+DROP TABLE tenants;
 
 -- A user's own equality on a later key column does not replace the list of a policy.
 DROP TABLE t;

@@ -152,5 +152,8 @@ DROP INDEX t_idx;
 CREATE INDEX ON t USING ivfflat (u, u, u, tz, v);
 CREATE INDEX ON t USING ivfflat (u, u, u, u, v);
 CREATE INDEX ON t USING ivfflat ((tm::interval), v);
+CREATE EXTENSION citext;
+CREATE INDEX ON t USING ivfflat ((s::citext), v);
+DROP EXTENSION citext;
 CREATE INDEX ON t USING ivfflat (v, i4);
 CREATE INDEX ON t USING ivfflat (i4, (ARRAY[v]::vector(8)[]) vector_max_sim_ops);

@@ -47,6 +47,12 @@ open_column(Relation index, int i, KeyColumn *column)
 	fmgr_info_copy(&column->hash, index_getprocinfo(index, i + 1, HASH_PROC), CurrentMemoryContext);
 }
 
+bool
+key_columns_are_hashed(Relation index)
+{
+	return OidIsValid(index_getprocid(index, 1, HASH_PROC));
+}
+
 KeyColumns *
 key_columns_open(Relation index, const IndexState *state)
 {

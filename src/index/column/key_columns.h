@@ -61,6 +61,8 @@ typedef struct KeyColumns
 	uint32 room;
 } KeyColumns;
 
+/* Returns true if an index has key columns of this form, and not those of ordered_key.h. */
+extern bool key_columns_are_hashed(Relation index);
 /* Returns the index's key columns, allocated in the current context; NULL if it has none. */
 extern KeyColumns *key_columns_open(Relation index, const IndexState *state);
 /*

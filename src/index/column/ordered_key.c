@@ -13,7 +13,9 @@
 #include "port/pg_bswap.h"
 #include "utils/builtins.h"
 #include "utils/date.h"
+#include "utils/lsyscache.h"
 #include "utils/timestamp.h"
+#include "utils/typcache.h"
 #include "utils/uuid.h"
 
 /* The offset of a time zone, in seconds, is less than half of this. */
@@ -89,6 +91,26 @@ ordered_key_open(Relation index, OrderedColumns *columns)
 						RelationGetRelationName(index), columns->size, ORDERED_KEY_MAX_SIZE),
 				 errdetail("A uuid takes 17 bytes, and other types take at most 9."),
 				 errhint("Leave out columns that queries rarely filter by.")));
+}
+
+void
+ordered_key_check_types(Relation index)
+{
+	for (int i = 0; i < element_column(index); i++)
+	{
+		const FormData_pg_attribute *column = TupleDescAttr(RelationGetDescr(index), i);
+		Oid equality = lookup_type_cache(column->atttypid, TYPECACHE_EQ_OPR)->eq_opr;
+
+		if (!op_in_opfamily(equality, index->rd_opfamily[i]))
+			ereport(ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("type %s is not supported for key columns of index \"%s\"",
+							format_type_be(column->atttypid), RelationGetRelationName(index)),
+					 errdetail("Its equality differs from that of type %s.",
+							   format_type_be(index->rd_opcintype[i])),
+					 errhint("Index an expression such as lower(column::text), and use the same "
+							 "expression in queries.")));
+	}
 }
 
 /* Returns the number of a value. Integers of all widths have the same numbers, as do floats. */

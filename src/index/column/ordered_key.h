@@ -54,6 +54,11 @@ typedef struct OrderedColumns
  */
 extern void ordered_key_open(Relation index, OrderedColumns *columns);
 /*
+ * For a build: raises an error if a key column has the class of another type, whose operators its
+ * queries would not use. PostgreSQL gives citext the class of text, for example.
+ */
+extern void ordered_key_check_types(Relation index);
+/*
  * Writes the key of a row, columns->size bytes. `values` and `isnull` are those of the index's
  * columns. May allocate in the current context.
  */
