@@ -66,7 +66,6 @@ inverted_get_bitmap(IndexScanDesc scan, TIDBitmap *bitmap)
 	const ElementType *type = element_type(index, 0);
 	MemoryContext cxt;
 	MemoryContext old;
-	OrderedColumns columns;
 	KeySet *keys;
 	QueryTerms terms;
 
@@ -75,8 +74,8 @@ inverted_get_bitmap(IndexScanDesc scan, TIDBitmap *bitmap)
 		return 0;
 	cxt = AllocSetContextCreate(CurrentMemoryContext, "inverted bitmap", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(cxt);
-	ordered_key_open(index, &columns);
-	keys = columns.n > 0 ? key_set_create(&columns, scan->keyData, scan->numberOfKeys) : NULL;
+	keys =
+		element_column(index) > 0 ? key_set_create(index, scan->keyData, scan->numberOfKeys) : NULL;
 	matches.needs_recheck |= keys != NULL && key_set_is_lossy(keys);
 	terms = type->query_terms(type, state_get(index)->params.spec.dims,
 							  PG_DETOAST_DATUM(query->sk_argument));

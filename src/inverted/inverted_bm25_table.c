@@ -180,15 +180,13 @@ inverted_bm25_key_sets(const List *indexes)
 	{
 		const Bm25Index *index = lfirst(cell);
 		ScanKeyData *keys = palloc(list_length(index->keys) * sizeof(ScanKeyData));
-		OrderedColumns columns;
 
 		foreach (key, index->keys)
 			keys[foreach_current_index(key)] = scan_key(lfirst(key), exprs, row.values);
 		if (index->keys != NIL)
-			ordered_key_open(index->index, &columns);
-		sets = lappend(sets, index->keys != NIL
-								 ? key_set_create(&columns, keys, list_length(index->keys))
-								 : NULL);
+			sets = lappend(sets, index->keys != NIL
+									 ? key_set_create(index->index, keys, list_length(index->keys))
+									 : NULL);
 	}
 	return sets;
 }

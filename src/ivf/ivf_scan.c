@@ -230,7 +230,7 @@ scan_in_range(IvfSource *ivf, const ListRef *leaves, int n, bool are_whole)
 {
 	IvfSearch *search = ivf->search;
 
-	search->query.keys = are_whole ? (WantedKeys){0} : ivf->keys;
+	search->query.keys = (WantedKeys){ivf->keys.kind, are_whole ? NULL : ivf->keys.set};
 	ivf_search_set_lists(search, leaves, n);
 	scan_unread(ivf, search->lists, n);
 }
@@ -402,7 +402,7 @@ start_range(IvfSource *ivf, VectorScan *so)
 	const WantedLeaves *range;
 
 	ivf->keys.set =
-		key_set_create(&ivf->store.ivf->keys, so->desc->keyData, so->desc->numberOfKeys);
+		key_set_create(so->desc->indexRelation, so->desc->keyData, so->desc->numberOfKeys);
 	find_range(ivf, so);
 	range = ivf->range;
 	ivf->search->meta = range->meta;

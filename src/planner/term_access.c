@@ -6,12 +6,11 @@
  */
 #include "postgres.h"
 
-#include <float.h>
-
 #include "am/am.h"
 #include "catalog/pg_type.h"
 #include "index/column/definition.h"
 #include "index/column/element.h"
+#include "index/column/ordered_key.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "planner/policies.h"
@@ -43,20 +42,12 @@ key_expression(Relation index, int column)
  * are too rare to count.
  */
 static bool
-separates_values(Relation index, int column, Node *key)
+separates_values(Relation index, int column)
 {
-	int32 typmod = exprTypmod(key);
-	int precision;
-	int scale;
+	OrderedColumns keys;
 
-	if (index->rd_opcintype[column] != NUMERICOID)
-		return true;
-	(void) getBaseTypeAndTypmod(exprType(key), &typmod);
-	if (typmod < VARHDRSZ)
-		return false;
-	precision = (typmod - VARHDRSZ) >> 16;
-	scale = (((typmod - VARHDRSZ) & 0x7FF) ^ 0x400) - 0x400; /* 11 bits with a sign */
-	return precision <= DBL_DIG && -scale >= DBL_MIN_10_EXP && precision - scale <= DBL_MAX_10_EXP;
+	ordered_key_open(index, &keys);
+	return keys.columns[column].type != NUMERICOID || keys.columns[column].is_short_numeric;
 }
 
 /* Returns the key column that a condition on table 1 fixes, or NULL. */
@@ -111,8 +102,7 @@ term_access_of(Relation index, const List *others, const List *policies, List **
 	{
 		FixedKey *key = find_fixed_key(index, lfirst(cell));
 
-		hides_more = hides_more || key == NULL ||
-					 !separates_values(index, key->column, key_expression(index, key->column));
+		hides_more = hides_more || key == NULL || !separates_values(index, key->column);
 		if (key == NULL)
 			continue;
 		columns = bms_add_member(columns, key->column);

@@ -229,6 +229,7 @@ BEGIN
 END $$;
 SELECT type, hides_neighbor(type, own, other) FROM (VALUES
 	('numeric(3, 2)', 1, 1.01),
+	('numeric(3, 2)', 1.000000000000000000001, 1),
 	('numeric(3, 400)', 1e-399, 2e-399),
 	('numeric(3, -400)', 1e400, 2e400)) keys (type, own, other);
 

@@ -118,3 +118,5 @@ DROP FUNCTION pg_temp.removed;
 RESET ROLE;
 DROP TABLE t;
 DROP ROLE regress_key_tenant;
+DROP FUNCTION index_for, run, loud;
+DROP FUNCTION searched, rows_removed, buffers, plan_of;

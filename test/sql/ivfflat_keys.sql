@@ -148,6 +148,16 @@ SELECT FROM hnswc_recall('t_idx', beam_widths => '{10}');
 SELECT FROM hnswc_calibrate('t_idx');
 DROP INDEX t_idx;
 
+-- A numeric column that is widened keeps its index, which then finds the longer values.
+CREATE TABLE priced (price numeric(4, 2), v vector(1));
+CREATE INDEX ON priced USING ivfflat (price, v);
+INSERT INTO priced VALUES (1, '[1]');
+ALTER TABLE priced ALTER price TYPE numeric;
+INSERT INTO priced VALUES (1.000000000000000000001, '[2]');
+SET enable_sort = off;
+SELECT v FROM priced WHERE price = 1.000000000000000000001 ORDER BY v <-> '[0]' LIMIT 1;
+RESET enable_sort;
+
 -- What is refused.
 CREATE INDEX ON t USING ivfflat (u, u, u, tz, v);
 CREATE INDEX ON t USING ivfflat (u, u, u, u, v);
@@ -157,3 +167,8 @@ CREATE INDEX ON t USING ivfflat ((s::citext), v);
 DROP EXTENSION citext;
 CREATE INDEX ON t USING ivfflat (v, i4);
 CREATE INDEX ON t USING ivfflat (i4, (ARRAY[v]::vector(8)[]) vector_max_sim_ops);
+
+DROP FUNCTION fault, try, leaves_read;
+DROP TABLE t, cases, priced;
+DROP TYPE mood, code;
+DROP FUNCTION test_vector, searched, rows_removed, buffers, plan_of;

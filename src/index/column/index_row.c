@@ -25,9 +25,9 @@ row_values_read(IndexRow *row, ItemPointer tid, Datum *values, bool *isnull)
 	row->values = values;
 	row->isnull = isnull;
 	row->is_null = isnull[row->column];
-	row->vectors = row->is_null
-					   ? (ElementVectors){0}
-					   : element_open(row->type, row->dims, values[row->column], row->vector);
+	row->vectors = (ElementVectors){0};
+	if (!row->is_null)
+		row->vectors = element_open(row->type, row->dims, values[row->column], row->vector);
 	if (row->columns != NULL)
 		row->included = included_columns_write(row->columns, values, isnull);
 	if (row_has_vector(row))

@@ -127,7 +127,8 @@ intersect(RangeList a, RangeList b)
 	for (const ValueRange *x = a.ranges, *y = b.ranges; x < a.ranges + a.n && y < b.ranges + b.n;)
 	{
 		const uint8 *first = COMPARE(x->first, y->first) > 0 ? x->first : y->first;
-		const uint8 *last = COMPARE(x->last, y->last) < 0 ? x++->last : y++->last;
+		const ValueRange *ended = COMPARE(x->last, y->last) < 0 ? x++ : y++;
+		const uint8 *last = ended->last;
 
 		if (COMPARE(first, last) > 0)
 			continue;
@@ -140,11 +141,13 @@ intersect(RangeList a, RangeList b)
 }
 
 KeySet *
-key_set_create(const OrderedColumns *columns, const ScanKeyData *keys, int nkeys)
+key_set_create(Relation index, const ScanKeyData *keys, int nkeys)
 {
 	KeySet *set = palloc0(sizeof(KeySet));
+	const OrderedColumns *columns = &set->columns;
 
-	set->columns = *columns;
+	/* not from a cached state, because ALTER TABLE can widen a numeric and keep the file */
+	ordered_key_open(index, &set->columns);
 	for (int i = 0; i < columns->n; i++)
 		set->lists[i] = whole_list(&columns->columns[i], true, true);
 	for (const ScanKeyData *key = keys; key < keys + nkeys; key++)

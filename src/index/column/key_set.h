@@ -18,7 +18,7 @@ typedef struct KeySet KeySet;
  * Returns the set for a scan's conditions, allocated in the current context. It ignores those that
  * are not on key columns. It uses sk_attno, sk_flags, sk_strategy, sk_subtype and sk_argument.
  */
-extern KeySet *key_set_create(const OrderedColumns *columns, const ScanKeyData *keys, int nkeys);
+extern KeySet *key_set_create(Relation index, const ScanKeyData *keys, int nkeys);
 /* Returns true if a row whose key is in the set may still fail the conditions. */
 extern bool key_set_is_lossy(const KeySet *set);
 /* Advances `key` to the least member that is not less than it. Returns false if there is none. */

@@ -5,6 +5,8 @@
  */
 #include "postgres.h"
 
+#include <float.h>
+
 #include "catalog/pg_type.h"
 #include "common/int.h"
 #include "compat.h"
@@ -65,6 +67,31 @@ value_size(Oid type)
 	}
 }
 
+/* Returns true if all values of a numeric column survive a conversion to float8 and back. */
+static bool
+is_short_numeric(const FormData_pg_attribute *column)
+{
+	int32 typmod = column->atttypmod;
+	int precision;
+	int scale;
+
+	(void) getBaseTypeAndTypmod(column->atttypid, &typmod);
+	if (typmod < VARHDRSZ)
+		return false;
+	precision = (typmod - VARHDRSZ) >> 16;
+	scale = (((typmod - VARHDRSZ) & 0x7FF) ^ 0x400) - 0x400; /* 11 bits with a sign */
+	return precision <= DBL_DIG && -scale >= DBL_MIN_10_EXP && precision - scale <= DBL_MAX_10_EXP;
+}
+
+static bool
+survives_float8(Datum value)
+{
+	Datum rounded =
+		DirectFunctionCall1(float8_numeric, DirectFunctionCall1(numeric_float8_no_overflow, value));
+
+	return DatumGetBool(DirectFunctionCall2(numeric_eq, value, rounded));
+}
+
 void
 ordered_key_open(Relation index, OrderedColumns *columns)
 {
@@ -82,6 +109,8 @@ ordered_key_open(Relation index, OrderedColumns *columns)
 							errhint("Index an expression that casts the column to text.")));
 		columns->columns[i] = (OrderedColumn){type, index->rd_indcollation[i],
 											  (uint8) columns->size, 1 + value_size(type)};
+		columns->columns[i].is_short_numeric =
+			type == NUMERICOID && is_short_numeric(TupleDescAttr(RelationGetDescr(index), i));
 		columns->size += columns->columns[i].size;
 	}
 	if (columns->size > ORDERED_KEY_MAX_SIZE)
@@ -279,6 +308,9 @@ ordered_key_range(const OrderedColumn *column, StrategyNumber strategy, Oid type
 		write_value(column, value, last);
 		return true;
 	}
+	/* a longer value would be rounded to the key of other rows */
+	if (column->is_short_numeric && strategy == HNSWC_EQUAL_STRATEGY && !survives_float8(value))
+		return false;
 	place = place_of(column, type, value);
 	*is_lossy |= !place.is_certain;
 	if (place.is_certain && strategy == KEY_LESS_STRATEGY)

@@ -36,8 +36,9 @@ typedef struct OrderedColumn
 {
 	Oid type; /* input type of the operator class */
 	Oid collation;
-	uint8 offset; /* of its null byte in a key */
-	uint8 size;   /* with its null byte */
+	uint8 offset;          /* of its null byte in a key */
+	uint8 size;            /* with its null byte */
+	bool is_short_numeric; /* each of its values has a float8 of its own */
 } OrderedColumn;
 
 /* The columns of an index before its vector. */
