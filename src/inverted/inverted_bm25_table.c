@@ -183,10 +183,9 @@ inverted_bm25_key_sets(const List *indexes)
 
 		foreach (key, index->keys)
 			keys[foreach_current_index(key)] = scan_key(lfirst(key), exprs, row.values);
-		if (index->keys != NIL)
-			sets = lappend(sets, index->keys != NIL
-									 ? key_set_create(index->index, keys, list_length(index->keys))
-									 : NULL);
+		sets = lappend(sets, index->keys != NIL
+								 ? key_set_create(index->index, keys, list_length(index->keys))
+								 : NULL);
 	}
 	return sets;
 }
