@@ -162,7 +162,8 @@ RESET enable_sort;
 CREATE INDEX ON t USING ivfflat (u, u, u, tz, v);
 CREATE INDEX ON t USING ivfflat (u, u, u, u, v);
 CREATE INDEX ON t USING ivfflat ((tm::interval), v);
-CREATE EXTENSION citext;
+-- in pg_catalog, so that the message has the same type name under any search_path
+CREATE EXTENSION citext SCHEMA pg_catalog;
 CREATE INDEX ON t USING ivfflat ((s::citext), v);
 DROP EXTENSION citext;
 CREATE INDEX ON t USING ivfflat (v, i4);

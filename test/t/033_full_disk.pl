@@ -214,11 +214,11 @@ foreach my $case ([ 'ivfflat', '(v) INCLUDE (id)', 'true' ], [ 'key columns', '(
 		'postgres', 'DROP INDEX IF EXISTS w_idx; TRUNCATE w;
 		INSERT INTO w SELECT i, test_vector(i, 32) FROM generate_series(1, 16500) i');
 	fails_soon("$name, 0 workers", "ALTER TABLE w SET (parallel_workers = 0); $lists");
-	# with key columns, workers write their sorted rows to temporary files
+	# with key columns, a temporary file of sorted rows may fill the disk before the index does
 	fails_soon(
 		"$name, 1 worker",
 		"ALTER TABLE w SET (parallel_workers = 1); $lists",
-		$name eq 'ivfflat' ? $full : qr/could not write to file .*pgsql_tmp/);
+		$name eq 'ivfflat' ? $full : qr/$full|could not write to file .*pgsql_tmp/);
 	$node->safe_psql('postgres', "DELETE FROM w WHERE id > 9000; VACUUM w; $lists");
 	foreach my $try (1 .. 3)
 	{
