@@ -1,6 +1,6 @@
 # Key columns of ivfflat, while the index grows, shrinks and is rebuilt. Each search returns exactly
-# the rows of its keys, and the index does not stay bloated. test/sql/ivfflat_keys.sql has the types
-# of keys and their conditions.
+# the rows of its keys, and the index does not stay bloated. test/sql/ivfflat_key_types.sql has the
+# types of keys and their conditions.
 use strict;
 use warnings;
 use FindBin;
