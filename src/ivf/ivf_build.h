@@ -30,8 +30,8 @@ typedef struct IvfCells
 	double length_limit; /* see ivf_product_sample_limit() */
 	BlockNumber nblocks; /* of the table */
 	bool is_concurrent;
-	float
-		*centroid; /* with key columns: that of all leaves, or NULL for the origin; in the leader */
+	/* With key columns: the centroid of all leaves, or NULL for the origin. Leader only. */
+	float *centroid;
 } IvfCells;
 
 /* The part of the training that all processes share. */

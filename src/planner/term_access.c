@@ -1,8 +1,8 @@
 /*
  * term_access.c: decides which inverted indexes a user under row-level security may read.
  *
- * The planner's decision depends on the policies in the query, and on an option of the indexes.
- * PostgreSQL plans a prepared statement anew if it runs with another role.
+ * The decision depends on the query's policies and on the index option reveal_counts. A cached plan
+ * stays safe, because PostgreSQL replans a prepared statement when the role changes.
  */
 #include "postgres.h"
 

@@ -11,7 +11,7 @@
  *
  *	coalesce(condition IS TRUE,
  *		space = ANY (ARRAY(SELECT space FROM acl WHERE ...)),
- *		NOT EXISTS (SELECT space FROM acl WHERE ... OFFSET 100))
+ *		NOT EXISTS (SELECT space FROM acl WHERE ... OFFSET MAX_FEW_KEYS))
  *
  * Only the first argument is evaluated as a part of the policy (expr_with_unreached()), which
  * therefore means what it meant. A filtered scan can take its TID set from the second. It does so
