@@ -122,7 +122,7 @@ column_params(Relation index, const ElementType *type, int dims, IndexParams *pa
 	params->is_array = type->is_array;
 	params->kind = kind_of(index);
 	params->nkeys = element_column(index);
-	included = included_columns_open(index, params->nkeys);
+	included = included_columns_open(index);
 	params->nincluded = included->n;
 	params->included_size = included->size;
 	params->included_types = included->types;

@@ -108,8 +108,7 @@ ivf_begin_rows(BuildProcess *process)
 	ivf_read_meta(&build->store, &meta);
 	build->temporary_tree = meta.pending;
 	build->search = ivf_search_create(&build->store);
-	build->entry = ivf_entries_create(
-		&build->store, 0, included_columns_open(process->index, element_column(process->index)));
+	build->entry = ivf_entries_create(&build->store, 0, included_columns_open(process->index));
 	build->row_size = sizeof(ShuffledRow) + ivf_encoded_size(build->entry->format);
 	build->rows = ivf_join_shuffle(process, &shared->rows, build->row_size, 0.5);
 	build->leaves = ivf_join_shuffle(process, &shared->leaves, sizeof(WrittenLeaf), 1.0 / 16);

@@ -105,8 +105,7 @@ ordered_begin_rows(BuildProcess *process)
 
 	ivf_store_init(&build->store, process->index, state_get(process->index));
 	build->store.reader.skip_wal = true;
-	build->entry = ivf_entries_create(
-		&build->store, 0, included_columns_open(process->index, element_column(process->index)));
+	build->entry = ivf_entries_create(&build->store, 0, included_columns_open(process->index));
 	ivf_entries_reserve(build->entry, 1);
 	build->encoded_size = ivf_encoded_size(build->entry->format);
 	build->encoded = palloc(build->encoded_size);

@@ -144,7 +144,7 @@ ivf_erase(IvfStore *store)
 	locks_acquire_maintenance(index);
 	ivf_erase_unused_segments(store);
 	locks_release_maintenance(index);
-	ivf_walk_init(&walk, store, visit_list, included_columns_open(index, element_column(index)));
+	ivf_walk_init(&walk, store, visit_list, included_columns_open(index));
 	if (!ivf_walk_once(&walk))
 		ivf_walk_without_splits(&walk);
 }

@@ -147,9 +147,7 @@ begin_replacement(IvfStore *store, ListRef list, int level)
 		.search = ivf_search_create(store),
 		.level = level,
 		.fitting = ivf_entries_fitting(store->ivf, maintenance_memory()),
-		.batch = ivf_entries_create(
-			store, level,
-			included_columns_open(store->reader.rel, element_column(store->reader.rel))),
+		.batch = ivf_entries_create(store, level, included_columns_open(store->reader.rel)),
 	};
 
 	add_old_list(&change, list, 0);

@@ -57,7 +57,7 @@ strip_relabels(Node *node)
 static Included
 included_open(Relation index, Index relid)
 {
-	const IncludedColumns *columns = included_columns_open(index, element_column(index));
+	const IncludedColumns *columns = included_columns_open(index);
 
 	return (Included){columns, relid, &index->rd_index->indkey.values[columns->first]};
 }

@@ -6,6 +6,7 @@
 
 #include "access/tupmacs.h"
 #include "catalog/pg_type.h"
+#include "index/column/element.h"
 #include "index/column/included_columns.h"
 #include "common/hashfn.h"
 #include "distance/distance.h"
@@ -92,8 +93,9 @@ open_column(Relation index, int i, IncludedColumns *columns)
 }
 
 IncludedColumns *
-included_columns_open(Relation index, int vector)
+included_columns_open(Relation index)
 {
+	int vector = element_column(index);
 	IncludedColumns *columns = palloc0(sizeof(IncludedColumns));
 	int end = RelationGetNumberOfAttributes(index);
 	int flags;

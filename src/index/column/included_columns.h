@@ -57,11 +57,10 @@ typedef struct IncludedColumns
 } IncludedColumns;
 
 /*
- * Returns the columns of an index after its vector, which is column number `vector`, counted from
- * 0. Allocated in the current context. Raises an error if a column's type is not supported or the
- * columns take too many bytes.
+ * Returns the columns of an index after its vector, allocated in the current context. Raises an
+ * error if a column's type is not supported or the columns take too many bytes.
  */
-extern IncludedColumns *included_columns_open(Relation index, int vector);
+extern IncludedColumns *included_columns_open(Relation index);
 /*
  * Returns the included columns of a row in the format above, columns->size bytes; NULL if the index
  * has none. `values` and `isnull` are those of all index columns. The result is valid until the

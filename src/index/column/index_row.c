@@ -13,7 +13,7 @@ row_values_create(Relation index, const IndexParams *params)
 	row->dims = params->spec.dims;
 	row->type = element_type(index, row->dims);
 	row->column = params->nkeys;
-	row->columns = params->nincluded > 0 ? included_columns_open(index, row->column) : NULL;
+	row->columns = params->nincluded > 0 ? included_columns_open(index) : NULL;
 	row->vector = element_buffer(row->type, row->dims);
 	return row;
 }
