@@ -92,8 +92,8 @@ def create_parser():
     option = add_timing(add_measurement(commands, "search", "search.measure",
                                         "QPS against recall, also with filters", VECTOR_LIBRARIES))
     option("--filter", nargs="+", default=["none"],
-           help="none, a fraction such as 0.01, a comparison such as dictionary=query, or several "
-                "of these, as in category=1+0.4")
+           help="none, a fraction such as 0.01, a comparison such as dictionary=query, a range "
+                "such as part~0.01, or several of these, as in category=1+0.4")
     option("--beam-widths", nargs="+", help="values of ef_search, leaves or probes (default: all)")
 
     situations = add_measurement(commands, "situations", "situations.measure",
@@ -111,7 +111,8 @@ def create_parser():
     option = cloud.add_argument
     option("--memory", type=PERCENT, nargs="+", default=[40, 8], metavar="PERCENT",
            help="shared_buffers, relative to the size of the vectors (default: %(default)s)")
-    option("--work", nargs="+", help="also vacuum-10%% and reindex (default: %(default)s)",
+    option("--work", nargs="+",
+           help="also cold-tenant, vacuum-10%% and reindex (default: %(default)s)",
            default=["search", "limit-100", "filter-10%", "filter-1%", "insert", "update",
                     "vacuum-0.1%"])
     option("--recall", type=RECALL, help="search at this recall, not with default settings")
@@ -134,6 +135,8 @@ def create_parser():
     option("--inserts", type=COUNT, default=6000, help="rows to insert (default: %(default)s)")
     option("--delete", type=float, default=.2, metavar="FRACTION",
            help="rows to delete; 0 skips VACUUM and searches (default: %(default)s)")
+    option("--filter", default="none",
+           help="as for search; its columns get B-trees, or are the keys of a side that is keyed")
     option("--beam-widths", nargs="+", help="as for search")
 
     runbook = add_measurement(commands, "runbook", "runbook.measure",

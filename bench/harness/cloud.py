@@ -3,11 +3,11 @@ import functools
 import shutil
 import time
 from dataclasses import replace
-from typing import NamedTuple
 
 import numpy as np
 
 from . import search, server, sql, vectors
+from .columns import Columns
 from .common import MB, Failure, digest, say
 from .disk import Counters, Disk
 from .rounds import interpolate
@@ -16,7 +16,8 @@ from .warm_up import warm_up
 DOCUMENT_ROWS = 10
 LABELS = 1000  # each document has one; `part` is a multiple of it
 PARTS_PER_LABEL = vectors.PARTS // LABELS
-LABEL_STRIDE = 97  # from the first label of one query's filter to that of the next
+TENANTS = 100
+COLD = "cold-tenant"  # the kind of work that begins with empty buffers
 MIN_MEMORY_MB = 2
 PREWARM_PASSES = 3  # each raises the usage count of the index's buffers
 SETTINGS = {  # PostgreSQL's defaults, which replace those of a tuned server
@@ -28,34 +29,20 @@ SETTINGS = {  # PostgreSQL's defaults, which replace those of a tuned server
 
 class Documents(vectors.DataSet):
     """A set whose rows are chunks of documents. They have a text, and the adjacent rows of a
-    document have the same `part`."""
+    document have the same `part`. The rows of each `tenant` are spread over the whole table."""
     TEXT_BYTES = 400
 
     @property
     def key(self):
-        return digest(super().key, self.TEXT_BYTES, DOCUMENT_ROWS, LABELS)
+        return digest(super().key, self.TEXT_BYTES, DOCUMENT_ROWS, LABELS, TENANTS)
+
+    def computed_columns(self, ids: np.ndarray) -> Columns:
+        return super().computed_columns(ids) | {"tenant": ids % TENANTS}
 
     def chunks(self, title, start=0):
         for rows in super().chunks(title, start):
             part = rows.ids // DOCUMENT_ROWS % LABELS * PARTS_PER_LABEL
             yield rows._replace(columns=rows.columns | {"part": part})
-
-
-class LabelRange(NamedTuple):
-    """Like a Filter, but each query selects other labels, whose pages are not yet cached."""
-    name: str
-    labels: int
-    column: str = "part"
-    comparisons = ()  # DataSet.exact_answers() need not check its column
-
-    def passes(self, rows, queries):
-        first = (queries.ids * LABEL_STRIDE % (LABELS + 1 - self.labels))[:, None]
-        label = rows.column(self.column) // PARTS_PER_LABEL
-        return (label >= first) & (label < first + self.labels)
-
-    def statement(self, data):
-        first = f"id * {LABEL_STRIDE} % {LABELS + 1 - self.labels} * {PARTS_PER_LABEL}"
-        return sql.search_in_range(data, first, (self.labels - 1) * PARTS_PER_LABEL)
 
 
 class Session:
@@ -64,6 +51,7 @@ class Session:
 
     def __init__(self, side, memory_mb, args):
         self.side, self.memory_mb, self.args = side, memory_mb, args
+        self.is_cold = COLD in args.work
         self.disk = Disk()
         server.give_to_server(self.disk.path)
         side.server.environment = self.disk.environment
@@ -78,7 +66,7 @@ class Session:
         self.side.restart({"shared_buffers": f"{self.memory_mb}MB"})
         self.warmer = self.side.client(*sql.warm_up_search(self.side.data))
         self.full_at = self.disk.bytes_read() + self.memory_mb * MB
-        if self.side.db.index_bytes() < self.memory_mb * MB:
+        if not self.is_cold and self.side.db.index_bytes() < self.memory_mb * MB:
             for _ in range(PREWARM_PASSES):
                 self.side.db.prewarm()
 
@@ -110,7 +98,7 @@ class Session:
         # the first statement of a connection also reads the catalogs; it gets the last query
         worker.position = len(self.side.data.queries.ids) - 1
         worker.latencies(value, 1)
-        warmed = self.warm_up()
+        warmed = {} if self.is_cold else self.warm_up()
         worker.position = self.next_query
         self.next_query += self.args.count
         return np.mean([self.cost(lambda: worker.latencies(value, 1))
@@ -119,11 +107,10 @@ class Session:
     def searcher(self, k, condition):
         """Returns the set with that LIMIT, and a Worker for its searches."""
         data = replace(self.side.data, k=k or self.side.data.k)
-        statement = condition.statement(data) if condition else sql.search(data)
         # pgvector needs the same settings for a high LIMIT as for a filter
         settings = {"plan_cache_mode": "force_custom_plan",
                     **self.side.filter_settings(condition or k)}
-        return data, self.side.client(*statement, settings)
+        return data, self.side.client(*sql.search(data, condition), settings)
 
     def find_points(self, k, condition):
         """Returns the Points around --recall, or else the one with default settings."""
@@ -140,7 +127,7 @@ class Session:
         recall = self.args.recall if len(points) > 1 else points[0].recall
         return {"recall": recall,
                 **columns(interpolate([point.recall for point in points], costs, recall),
-                          min(warmed, key=lambda each: each["steady"] == "yes"))}
+                          min(warmed, key=lambda each: each.get("steady") == "yes"))}
 
     def change(self, statement):
         return columns(*self.mean_cost(self.side.client(*statement(self.side.data))))
@@ -158,8 +145,9 @@ class Session:
 SEARCHES = {  # the LIMIT unless it is that of the set, and the filter
     "search": (None, None),
     "limit-100": (100, None),
-    "filter-10%": (None, LabelRange("10 %", LABELS // 10)),
-    "filter-1%": (None, LabelRange("1 %", LABELS // 100)),
+    "filter-10%": (None, vectors.Filter.parse("part~0.1")),
+    "filter-1%": (None, vectors.Filter.parse("part~0.01")),
+    COLD: (None, vectors.Filter.parse("tenant=query")),
 }
 CHANGES = {  # they run in this order, after the searches
     "insert": functools.partial(Session.change, statement=sql.insert),
@@ -178,11 +166,15 @@ def open_set(args):
     if unknown := set(args.work) - {*SEARCHES, *CHANGES}:
         raise Failure(f"{', '.join(unknown)}: the kinds of work are "
                       f"{', '.join([*SEARCHES, *CHANGES])}")
+    if COLD in args.work and len(args.work) > 1:
+        raise Failure(f"{COLD} needs a run of its own")
     data = Documents(**vars(vectors.open_set(args)))
     series = sum(2 if name in SEARCHES and args.recall else 1
                  for name in {*SEARCHES, "insert", "update"}.intersection(args.work))
     if series * args.count >= len(data.queries.ids):
         raise Failure("queries would repeat: use more --queries, or a lower --count")
+    if COLD in args.work and series * args.count >= TENANTS:
+        raise Failure("tenants would repeat: use a lower --count")
     return data
 
 
@@ -208,9 +200,9 @@ def measure(data, sides, args):
     vector_bytes = data.rows * data.dimensions * np.dtype(sql.ELEMENTS[data.type]).itemsize
     rows = []
     for side in sides:
-        if side.method == "btree":
+        if side.method == "btree" or "keyed" in side.flags and COLD not in args.work:
             raise Failure(f"{side.label} cannot be a side of this measurement")
-        side.open(data, ["part"])
+        side.open(data, ["tenant" if COLD in args.work else "part"])
         side.prepare_searches()
         side.settings |= SETTINGS | side.given_settings
         if "io_method" in server.setting_names(side.installation.bindir):

@@ -59,7 +59,7 @@ def fit_to_set(steps, data):
     clusters = mixture.nearest_centroids(points, centroids, 1)[:, 0]
     order = np.argsort(clusters, kind="stable")
     ids = np.searchsorted(clusters[order], range(count + 1))
-    return (vectors.numbered(base[order]),
+    return (data.completed(vectors.numbered(base[order])),
             [Step(step.operation, *np.interp(step[1:], bounds, ids).astype(int)) for step in steps])
 
 
@@ -114,7 +114,7 @@ def measure(data, sides, args):
     for step in progress(without_most_searches(steps), "steps"):
         if step.operation == "search":
             live = vectors.Rows(rows.ids[is_live], rows.vectors[is_live], {})
-            exact = vectors.exact_answers([live], data.queries, data.metric, data.k)
+            (exact,) = vectors.exact_answers([live], data.queries, data.metric, data.k)
             for replay in replays:
                 replay.search(exact)
             continue

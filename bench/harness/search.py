@@ -186,7 +186,7 @@ def load_further_queries(data, sides):
 
 def measure(data, sides, args):
     conditions = [vectors.Filter.parse(text) for text in args.filter]
-    exact = {condition: data.exact_answers(condition) for condition in conditions}
+    exact = data.exact_answers_by_filter(conditions)
     for side in sides:
         side.open(data, vectors.filter_columns(conditions))
         side.prepare_searches()

@@ -12,7 +12,7 @@ import numpy as np
 
 from . import install, server, sql, vectors
 from .common import CPUS, MB, ROOT, Failure, Unavailable, cache, digest, say, scratch
-from .vectors import Filter
+from .vectors import RANGE, Filter
 from .worker import Worker, pin
 
 STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, 1000)
@@ -263,7 +263,7 @@ class Postgres(Side):
     def has_keys_for(self, condition: Filter | None) -> bool:
         """Returns True if a Filter has the conditions that the index's key columns require, and
         tests no other column."""
-        operators = ("=", "<", ">=") if self.method == "ivfflat" else ("=",)
+        operators = ("=", "<", ">=", RANGE) if self.method == "ivfflat" else ("=",)
         required = self.keys[:1] if self.method == "ivfflat" else self.keys
         tested = {comparison.column for comparison in (condition.comparisons if condition else ())
                   if comparison.operator in operators}
@@ -441,6 +441,8 @@ class Qdrant(Library):
             column = self.data.queries.column(comparison.column)
             if column.dtype == float or np.ma.isMA(column) or isinstance(comparison.value, float):
                 return None  # its payload indexes and filters are for integers without nulls
+            if comparison.operator == RANGE:
+                return None
             value = "query" if comparison.value is None else comparison.value
             prefix += f"{comparison.column}:{comparison.operator}:{value}:"
         return self.workers[0].with_prefix(prefix)

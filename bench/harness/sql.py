@@ -12,7 +12,7 @@ import psycopg
 from psycopg.sql import quote
 
 from .common import say
-from .vectors import PARTS
+from .vectors import PARTS, RANGE
 
 OPERATORS = {"l2": "<->", "cosine": "<=>", "ip": "<#>"}
 ELEMENTS = {"vector": ">f4", "halfvec": ">f2", "int8vec": "i1"}  # in the binary format
@@ -103,6 +103,11 @@ def search(data, condition=None, cast=None):
     """The nearest rows that pass a Filter."""
     parameters, tests = [indexed_vector(data, cast)[0]], []
     for comparison in condition.comparisons if condition else ():
+        if comparison.operator == RANGE:
+            parameters.append(f"part * {comparison.range_starts} / {PARTS}")
+            start, more = f"${len(parameters)}", comparison.value - 1
+            tests.append(f"{comparison.column} BETWEEN {start} AND {start} + {more}")
+            continue
         parameters += [comparison.column] * (comparison.value is None)
         value = f"${len(parameters)}" if comparison.value is None else comparison.value
         tests.append(f"{comparison.column} {comparison.operator} {value}")
@@ -112,17 +117,10 @@ def search(data, condition=None, cast=None):
 
 def search_with_parameters(data, condition):
     """The same, but a number in the Filter is a parameter too."""
-    if not condition or condition.value is None or condition.also:
+    if not condition or condition.value is None or condition.operator == RANGE or condition.also:
         return search(data, condition)
     return (f"SELECT v, {condition.value} FROM queries ORDER BY id",
             search(data, condition._replace(value=None))[1])
-
-
-def search_in_range(data, first, width):
-    """The nearest rows whose `part` is from `first` to `first` + `width`. `first` is an expression
-    of the query's columns."""
-    return (f"SELECT v, {first} FROM queries ORDER BY id",
-            nearest(data, f"WHERE part BETWEEN $2 AND $2 + {width}"))
 
 
 def warm_up_search(data):

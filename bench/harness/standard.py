@@ -9,8 +9,9 @@ COLBERT = "colbert-128"
 SIFT, IMAGENET, DEBIAN = "sift-200k-128", "imagenet-1280", "debian-384"  # not published
 QUERY_KINDS = {"sentences": "sentences", "questions": "questions", "short": "short queries"}
 SHORT = "--rounds 7 --seconds 0.1"
-FILTERED = f"{SHORT} --queries 200 --recall 0.95"
+FILTERED = f"{SHORT} --queries 200 --recall 0.95 0.99 --filter"
 ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"
+FILTER_SIDES = f"qdrant {ALL_INDEXES} hnswc,ivfflat,keyed"
 
 
 def defaults(name, options=""):
@@ -37,32 +38,47 @@ STANDARD = {
     **{f"situations-{name}": f"situations {name} {ALL_INDEXES} --recall 0.98 --only pinned text "
                              "128MB limit-100"
        for name in (E5, MPNET)},
-    "filter-fractions": f"search {MINILM} hnswc pgvector hnswc,ivfflat hnswc,ivfflat,included "
-                        f"qdrant {FILTERED} --filter none 0.5 0.1 0.01 0.001",
-    "filter-columns": f"search {MINILM} hnswc pgvector hnswc,ivfflat qdrant {FILTERED} --filter "
-                      "none dictionary=query dictionary<>query dictionary=1 length>=120 length<30",
-    # a run for each column, because `keyed` makes all columns of the filters keys of one index
-    **{f"filter-keys{suffix}": f"search {MINILM} hnswc hnswc,keyed qdrant {FILTERED} 0.99 "
-                               f"--filter {filters}"
-       for suffix, filters in (("", "dictionary=query dictionary=1"),
-                               ("-length", "length=query length=21"))},
-    # only one column, because Qdrant loses speed and recall if several have payload indexes
-    "filter-ranges": f"search {MINILM} hnswc,ivfflat,keyed hnswc qdrant {SHORT} --queries 200 "
-                     "--recall 0.99 --filter 0.5 0.1 0.02 0.01 0.001",
+    # A run has only the columns that its filters need: Qdrant loses speed and recall with each
+    # further payload index, and `keyed` makes all of them keys of one index.
+    "filter-fractions": f"search {MINILM} {FILTER_SIDES} hnswc,ivfflat,included {FILTERED} none "
+                        "0.5 0.2 0.1 0.01 0.001",
+    "filter-dictionary": f"search {MINILM} {FILTER_SIDES} hnswc,keyed {FILTERED} "
+                         "dictionary=query dictionary<>query dictionary=1",
+    "filter-length": f"search {MINILM} {FILTER_SIDES} hnswc,keyed {FILTERED} length=query "
+                     "length=21 length>=120 length<30",
+    "filter-two-columns": f"search {MINILM} {FILTER_SIDES} {FILTERED} category=1+0.4 "
+                          "category=1+0.1",
     "joins": f"joins {FASHION} hnswc pgvector --seconds 0.02",
     "cloud": f"cloud {MINILM} {ALL_INDEXES} --work search --recall 0.95",
     "cloud-work": f"cloud {MINILM} hnswc hnswc,grown hnswc,ivfflat --memory 8",
+    "cloud-tenant": f"cloud {MINILM} hnswc pgvector hnswc,keyed hnswc,keyed,grown "
+                    "hnswc,ivfflat,keyed hnswc,ivfflat,keyed,grown --memory 8 --work cold-tenant",
     "changes": f"changes {E5} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
-    "sparse": "sparse passages hnswc,inverted hnswc,gin tantivy --work search build load inserts",
+    "sparse": "sparse passages hnswc,inverted hnswc,gin tantivy --work search counts prefixes "
+              "build load inserts",
     "sparse-million": "sparse passages hnswc,inverted tantivy --rows 1000000",
 }
 
 TEN_MILLION = "--synthetic 10000000 --queries 500"
 HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --synthetic 100000000 --queries 500 --type int8vec "
                    "--all maintenance_work_mem=4GB")
-WIDE = (f"--dimensions 768 --type halfvec {TEN_MILLION} "
-        "--all memory=8GB,maintenance_work_mem=2GB,max_wal_size=1GB")
+WIDE_ROWS = ("--dimensions 768 --type halfvec --synthetic 10000000 "
+             "--all memory=8GB,maintenance_work_mem=2GB,max_wal_size=1GB")
+WIDE = f"{WIDE_ROWS} --queries 500"
 KINDS = {"hnsw": "hnswc", "ivfflat": "hnswc,ivfflat"}
+KEYED_KINDS = {"hnsw": "hnswc", "ivfflat": "hnswc,ivfflat,keyed"}
+
+
+def large_filters(column: str, *filters: str) -> dict[str, str]:
+    """Compares a key column of ivfflat with a B-tree beside hnsw. The inserts reuse the indexes."""
+    sides = " ".join(KEYED_KINDS.values())
+    return {f"768-{column}-search": f"search {IMAGENET} {sides} {WIDE_ROWS} "
+                                    "--queries 200 --recall 0.95 --rounds 7 --seconds 0.5 "
+                                    f"--filter {' '.join(filters)}",
+            **{f"768-{column}-changes-{kind}": f"changes {IMAGENET} {side} {WIDE} --delete 0 "
+                                               f"--rounds 5 --filter {filters[0]}"
+               for kind, side in KEYED_KINDS.items()}}
+
 
 LARGE = {
     # one kind at a time, so that the disk needs room for only one copy or set of temporary files
@@ -73,6 +89,8 @@ LARGE = {
     **{f"768-changes-{kind}": f"changes {IMAGENET} {side} {WIDE} --delete 0.01 "
                               "--beam-widths default --rounds 5 --seconds 2"
        for kind, side in KINDS.items()},
+    **large_filters("time", "time~0.001", "time~0.01", "time~0.1"),
+    **large_filters("tenant", "tenant=query"),
     "10m-build": f"build {SIFT} hnswc,ivfflat {TEN_MILLION} --rounds 1",
     "10m-search": f"search {SIFT} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
     "10m-filter-memory": f"search {SIFT} hnswc,label=btree hnswc,included,label=INCLUDE "

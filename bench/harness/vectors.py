@@ -12,7 +12,7 @@ from typing import NamedTuple
 import numpy as np
 
 from . import mixture, sentences
-from .columns import not_numeric, read_columns
+from .columns import Columns, not_numeric, read_columns
 from .common import Failure, cache, debian_package, digest, progress, scratch
 from .standard import E5, FASHION, MINILM, MPNET, QUERY_KINDS
 
@@ -21,9 +21,11 @@ SENTENCE_SETS = {  # model, and rows without --rows
 COSINE_SETS = ("bible-1024", "debian-384", "imagenet-1280", "notes-384")
 HDF5_METRICS = {"euclidean": "l2", "angular": "cosine", "dot": "ip"}
 CHUNK = 25_000  # rows that are in memory at a time
-PARTS = 10_000  # the column `part` has the values 0 to PARTS - 1
+PARTS = 10_000  # the columns `part` and `time` have the values 0 to PARTS - 1
+TENANTS = 1000  # of a synthetic set
 TIES = 90  # exact answers have this many more rows than k, in case their distances are equal
 COMPARISONS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, ">=": operator.ge}
+RANGE = "~"  # the operator of a Filter whose value is the width of a range
 
 
 class Rows(NamedTuple):
@@ -48,8 +50,8 @@ class Filter(NamedTuple):
 
     @staticmethod
     def parse(text):
-        """Accepts "none", a fraction of the rows, a comparison such as dictionary=query, or
-        several of these with + between them."""
+        """Accepts "none", a fraction of the rows, a comparison such as dictionary=query, a range
+        such as time~0.01, or several of these with + between them."""
         if text == "none":
             return None
         if "+" in text:
@@ -59,6 +61,10 @@ class Filter(NamedTuple):
             return first._replace(name=f"{first.name} and {rest.name}", also=rest)
         if re.fullmatch(r"0?\.\d+", text):
             return Filter(f"{100 * float(text):g} %", "part", "<", round(float(text) * PARTS))
+        if match := re.fullmatch(r"(part|time)~(0?\.\d+)", text):
+            column, fraction = match[1], float(match[2])
+            return Filter(f"range of {column}, {100 * fraction:g} %", column, RANGE,
+                          round(fraction * PARTS))
         match = re.fullmatch(r"(\w+)(=|<>|<|>=)(-?\d+(?:\.\d+)?|query)", text)
         if not match:
             raise Failure(f"{text} is not a filter")
@@ -66,17 +72,29 @@ class Filter(NamedTuple):
         return Filter(" ".join(match.groups()), column.lower(), comparison,
                       None if value == "query" else float(value) if "." in value else int(value))
 
+    @property
+    def range_starts(self) -> int:
+        """The number of values at which the range can start. The query's `part` chooses one."""
+        return PARTS + 1 - self.value
+
     def passes(self, rows, queries):
         """Returns a mask of the rows, or one such mask for each query."""
+        return functools.reduce(operator.and_, (comparison.passes_first(rows, queries)
+                                                for comparison in self.comparisons))
+
+    def passes_first(self, rows: Rows, queries: Rows) -> np.ndarray:
+        """Like passes(), but ignores `also`."""
         column = rows.column(self.column)
         if not_numeric(column) and (self.value is not None or self.operator not in ("=", "<>")):
             raise Failure(f"the filter {self.name} needs a column of numbers such as -1200.5 "
                           f"({not_numeric(column)}); texts allow only =query and <>query")
+        if self.operator == RANGE:
+            start = queries.column("part")[:, None] * self.range_starts // PARTS
+            return (column >= start) & (column < start + self.value)
         value = queries.column(self.column)[:, None] if self.value is None else self.value
         # an empty cell is NULL in SQL, and passes no filter
         return (COMPARISONS[self.operator](np.ma.getdata(column), np.ma.getdata(value))
-                & ~np.ma.getmask(column) & ~np.ma.getmask(value)
-                & (self.also.passes(rows, queries) if self.also else True))
+                & ~np.ma.getmask(column) & ~np.ma.getmask(value))
 
 
 def filter_columns(conditions: Iterable[Filter | None]) -> list[str]:
@@ -107,6 +125,7 @@ class DataSet:
     type: str
     k: int  # rows that a search returns
     rows: int
+    period: int  # rows in which `time` rises by PARTS; it goes on rising in the rows of split()
     synthetic: bool  # whether the rows are drawn from a model of the real ones
     query_kind: str | None  # for a set of sentences, if --query-kind has chosen it
     with_distance: bool = False  # whether searches return the distance, too
@@ -124,7 +143,21 @@ class DataSet:
 
     @property
     def column_names(self):
-        return ["part", *([] if self.synthetic else self.base_columns)]
+        return list(self.real_rows(np.arange(0), 0).columns)
+
+    def computed_columns(self, ids: np.ndarray) -> Columns:
+        """Returns the columns other than `part` that are functions of the id."""
+        return ({"time": ids * PARTS // self.period, "tenant": part_of(ids) % TENANTS}
+                if self.synthetic else {})
+
+    def completed(self, rows: Rows) -> Rows:
+        """Returns Rows with the columns of this set. Synthetic rows have none of the real ones."""
+        kept = {"part": rows.columns["part"]} if self.synthetic else rows.columns
+        return rows._replace(columns=kept | self.computed_columns(rows.ids))
+
+    def real_rows(self, chosen: np.ndarray | slice, first_id: int) -> Rows:
+        return self.completed(numbered(self.base[chosen], first_id,
+                                       {name: c[chosen] for name, c in self.base_columns.items()}))
 
     @property
     def float_columns(self):
@@ -140,17 +173,16 @@ class DataSet:
     def key(self):
         """Identifies the rows in the cache."""
         return digest(self.source_key, self.rows, self.type, self.column_names,
-                      self.synthetic and mixture.KEY)
+                      self.synthetic and (mixture.KEY, self.period))
 
     @property
     def queries(self):
-        return numbered(self.real_queries.vectors) if self.synthetic else self.real_queries
+        return self.completed(self.real_queries)
 
     def further_queries(self):
         """Returns real rows in random order, for runs in which no query may repeat."""
         chosen = np.random.default_rng(1).permutation(len(self.base))[:CHUNK]
-        return numbered(self.base[chosen], len(self.queries.ids),
-                        {name: self.base_columns[name][chosen] for name in self.column_names[1:]})
+        return self.real_rows(chosen, len(self.queries.ids))
 
     def chunks(self, title, start=0):
         """Yields the Rows from number `start` on, a few at a time."""
@@ -158,10 +190,10 @@ class DataSet:
         for chunk in progress(range(start - start % CHUNK, self.rows, CHUNK), title):
             first, end = max(chunk, start), min(chunk + CHUNK, self.rows)
             if model:
-                yield numbered(model.draw(CHUNK, seed=chunk)[first - chunk:end - chunk], first)
+                drawn = model.draw(CHUNK, seed=chunk)[first - chunk:end - chunk]
+                yield self.completed(numbered(drawn, first))
             else:
-                yield numbered(self.base[first:end], first,
-                               {name: c[first:end] for name, c in self.base_columns.items()})
+                yield self.real_rows(slice(first, end), first)
 
     def split(self, extra):
         """Returns a set to start with, and one that has `extra` rows more."""
@@ -172,19 +204,24 @@ class DataSet:
         return replace(self, rows=self.rows - extra), self
 
     def exact_answers(self, condition=None):
+        return self.exact_answers_by_filter([condition])[condition]
+
+    def exact_answers_by_filter(
+            self, conditions: list[Filter | None]) -> dict[Filter | None, np.ndarray]:
         """Returns exact_answers() of this set, from the cache if possible."""
-        for column in filter_columns([condition]):
+        for column in filter_columns(conditions):
             if column not in ("id", *self.column_names):
                 raise Failure(f"{self.name} has no column {column}, only id, "
                               + ", ".join(self.column_names))
-        path = cache("answers") / (digest(self.key, self.queries.vectors.tobytes(), self.metric,
-                                          self.k, condition) + ".npy")
-        if not path.exists():
-            draft = scratch() / path.name  # another run must not see a part of the file
-            np.save(draft, exact_answers(self.chunks("exact answers"), self.queries, self.metric,
-                                         self.k, condition))
-            draft.rename(path)
-        return np.load(path)
+        key = self.key, self.queries.vectors.tobytes(), self.metric, self.k
+        paths = {each: cache("answers") / f"{digest(*key, each)}.npy" for each in conditions}
+        if missing := [each for each, path in paths.items() if not path.exists()]:
+            for condition, answers in zip(missing, exact_answers(
+                    self.chunks("exact answers"), self.queries, self.metric, self.k, missing)):
+                draft = scratch() / "answers.npy"  # another run must not see a part of the file
+                np.save(draft, answers)
+                draft.rename(paths[condition])
+        return {condition: np.load(path) for condition, path in paths.items()}
 
 
 def read_fvecs(path):
@@ -278,10 +315,9 @@ def open_set(args):
     name = (path.name.removesuffix(".hdf5")
             + (f"-first-{args.dimensions}" if args.dimensions else "")
             + (f"-similarity-{args.similarity:g}" if args.similarity else ""))
-    return DataSet(name, base, base_columns, queries,
-                   args.metric or metric, args.type, args.k,
-                   args.synthetic or args.rows or len(base), bool(args.synthetic),
-                   args.query_kind, args.distance)
+    rows = args.synthetic or args.rows or len(base)
+    return DataSet(name, base, base_columns, queries, args.metric or metric, args.type, args.k,
+                   rows, rows, bool(args.synthetic), args.query_kind, args.distance)
 
 
 def comparable(vectors, metric):
@@ -303,30 +339,32 @@ def distances(queries, vectors, metric):
     return matrix
 
 
-def exact_answers(chunks, queries, metric, k, condition=None):
-    """Compares each query with all rows. Returns for each query the ids of the rows that are not
-    farther away than the k-th nearest, padded with -1."""
-    width, count = k + TIES, len(queries.ids)
-    nearest, ids = np.full((count, width), np.inf), np.full((count, width), -1)
+def exact_answers(chunks, queries, metric, k, conditions=(None,)):
+    """Compares each query with all rows. Returns for each Filter and each query the ids of the rows
+    that are not farther away than the k-th nearest, padded with -1."""
+    width = k + TIES
+    shape = len(conditions), len(queries.ids), width
+    all_nearest, all_ids = np.full(shape, np.inf), np.full(shape, -1)
     for rows in chunks:
         # single precision finds the candidates, and double precision sorts them
         rough = distances(queries.vectors, rows.vectors, metric)
-        promising = rough < nearest[:, -1:].astype(np.float32)
-        if condition:
-            promising &= condition.passes(rows, queries)
-        for query in np.flatnonzero(promising.any(axis=1)):
-            found = np.flatnonzero(promising[query])
-            if len(found) > width:
-                found = found[np.argpartition(rough[query, found], width)[:width]]
-            exact = distances(queries.vectors[[query]].astype(float),
-                              rows.vectors[found].astype(float), metric)[0]
-            merged = np.concatenate((nearest[query], exact))
-            order = np.argsort(merged, kind="stable")[:width]
-            nearest[query] = merged[order]
-            ids[query] = np.concatenate((ids[query], rows.ids[found]))[order]
-    kth = nearest[:, [k - 1]]
+        for condition, nearest, ids in zip(conditions, all_nearest, all_ids):
+            promising = rough < nearest[:, -1:].astype(np.float32)
+            if condition:
+                promising &= condition.passes(rows, queries)
+            for query in np.flatnonzero(promising.any(axis=1)):
+                found = np.flatnonzero(promising[query])
+                if len(found) > width:
+                    found = found[np.argpartition(rough[query, found], width)[:width]]
+                exact = distances(queries.vectors[[query]].astype(float),
+                                  rows.vectors[found].astype(float), metric)[0]
+                merged = np.concatenate((nearest[query], exact))
+                order = np.argsort(merged, kind="stable")[:width]
+                nearest[query] = merged[order]
+                ids[query] = np.concatenate((ids[query], rows.ids[found]))[order]
+    kth = all_nearest[:, :, [k - 1]]
     rounding = 1e-6 * (1 if metric == "cosine" else np.abs(kth))  # of float32 arithmetic
-    return np.where(nearest <= kth + rounding, ids, -1)
+    return np.where(all_nearest <= kth + rounding, all_ids, -1)
 
 
 def recall(exact, answers, k):

@@ -4,7 +4,7 @@ import contextlib
 import numpy as np
 
 from . import monitor, search, sql, vectors
-from .common import MB, say
+from .common import MB, Failure, say
 from .rounds import alternate, ratio
 from .sides import Postgres
 
@@ -80,12 +80,14 @@ def wal_per_insert(side, settings, first):
 
 
 @contextlib.contextmanager
-def staged_copies(sides, before, after):
+def staged_copies(sides, before, after, condition):
     """Yields copies of the clusters of `before`. The other rows of `after` are in "staging"."""
     with contextlib.ExitStack() as stack:
         copies = []
         for side in sides:
-            side.open(before)
+            side.open(before, vectors.filter_columns([condition]))
+            if side.keys and not side.has_keys_for(condition):
+                raise Failure(f"{side.label} needs a --filter on its key columns")
             side.prepare_searches()
             copies.append(stack.enter_context(side.fork(side.label)))
         for side in copies:
@@ -94,15 +96,17 @@ def staged_copies(sides, before, after):
         yield copies
 
 
-def restart_warm(data, sides):
+def restart_warm(data, sides, condition):
     """Restarts the servers, and prewarms their indexes. Those with limited memory run searches
-    instead, until their reads are steady. Returns the queries that are still unused."""
+    instead, until their reads are steady, with the Filter only if their key columns need it.
+    Returns the queries that are still unused."""
     for side in sides:
         side.restart(side.limited_settings, side.memory_limit)
     unused = search.load_further_queries(data, sides)
     for side in sides:
         if side.memory_limit:
-            search.warm_up_side(side, [search.Point(side, "none", side.searcher())], unused)
+            worker = side.searcher() or side.searcher(condition)
+            search.warm_up_side(side, [search.Point(side, "none", worker)], unused)
         else:
             side.db.prewarm()
     return unused
@@ -113,32 +117,33 @@ def measure_changes(data, sides, args):
     per_round = max(1, args.inserts // args.rounds)
     inserts = per_round * args.rounds
     before, after = data.split(inserts + WAL_INSERTS * len(WAL_CASES))
-    with staged_copies(sides, before, after) as copies:
-        restart_warm(data, copies)
+    condition = vectors.Filter.parse(args.filter)
+    with staged_copies(sides, before, after, condition) as copies:
+        restart_warm(data, copies, condition)
         speeds = rates(copies, sql.insert(data), per_round, args.rounds, "inserts")
         rows = [{"side": side.label, "inserts": speed} for side, speed in zip(copies, speeds)]
         for side, row in zip(copies, rows):
             for number, (column, settings) in enumerate(WAL_CASES.items()):
                 row[column] = wal_per_insert(side, settings, inserts + number * WAL_INSERTS)
-        unused = restart_warm(data, copies)
-        tables = delete_and_search(after, copies, rows, unused, args) if args.delete else {}
+        tables = delete_and_search(after, copies, rows, condition, args) if args.delete else {}
         for side in copies:
             side.db.add_counter()
             side.db.choose_updated_rows()
-        restart_warm(data, copies)  # reading the whole table may have evicted the index
+        restart_warm(data, copies, condition)  # reading the table may have evicted the index
         speeds = rates(copies, sql.update_counter(), UPDATES, args.rounds, "updates")
         for row, speed in zip(rows, speeds):
             row["updates"] = speed
     return {**tables, "changes": rows}
 
 
-def delete_and_search(data, sides, rows, unused, args):
+def delete_and_search(data, sides, rows, condition, args):
     """Adds the times of VACUUM to the sides' rows. Returns the tables of the searches after it."""
     deleted = vectors.Filter.parse(f"{args.delete:f}")
-    exact = data.exact_answers(deleted._replace(operator=">="))
+    exact = data.exact_answers(deleted._replace(operator=">=", also=condition))
+    unused = restart_warm(data, sides, condition)
     for side, row in zip(sides, rows):
         side.db.delete(deleted)
         row["vacuum_s"], row["vacuum_cpu_s"] = side.timed(side.db.vacuum)
         row["index_mb"] = side.db.index_bytes() / MB
         side.db.checkpoint()
-    return search.compare(sides, {None: exact}, args, unused)
+    return search.compare(sides, {condition: exact}, args, unused)
