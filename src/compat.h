@@ -457,11 +457,11 @@ typedef struct BitmapPages
 
 /* Raises an error if old_snapshot_threshold has let VACUUM remove rows that a snapshot may see. */
 #if PG_VERSION_NUM >= 170000
-#define CHECK_SNAPSHOT_AGE(snapshot, table) ((void) 0)
+#define CHECK_SNAPSHOT_AGE(snapshot, index) ((void) 0)
 #else
-#define CHECK_SNAPSHOT_AGE(snapshot, table)                               \
+#define CHECK_SNAPSHOT_AGE(snapshot, index)                               \
 	(old_snapshot_threshold >= 0 && !XLogRecPtrIsInvalid((snapshot)->lsn) \
-		 ? TestForOldSnapshot_impl(snapshot, table)                       \
+		 ? TestForOldSnapshot_impl(snapshot, index)                       \
 		 : (void) 0)
 #endif
 

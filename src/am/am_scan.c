@@ -99,7 +99,7 @@ hnswgettuple(IndexScanDesc scan, ScanDirection dir)
 	found = scan_next_row(so);
 	Assert(CurrentMemoryContext == cxt);
 	/* after the search, because VACUUM may have removed rows while it ran */
-	CHECK_SNAPSHOT_AGE(scan->xs_snapshot, scan->heapRelation);
+	CHECK_SNAPSHOT_AGE(scan->xs_snapshot, scan->indexRelation);
 	scan->xs_recheck = so->rechecks_keys;
 	scan->xs_recheckorderby = false;
 	counters_leave(&so->counters, &call);

@@ -81,6 +81,8 @@ inverted_get_bitmap(IndexScanDesc scan, TIDBitmap *bitmap)
 							  PG_DETOAST_DATUM(query->sk_argument));
 	inverted_visit_matches(index, keys, &terms, scan->ignore_killed_tuples, add_to_bitmap,
 						   &matches);
+	/* after the search, because VACUUM may have removed rows while it ran */
+	CHECK_SNAPSHOT_AGE(scan->xs_snapshot, index);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
 	return matches.ntids;

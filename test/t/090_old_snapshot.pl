@@ -15,8 +15,10 @@ $node->append_conf('postgresql.conf', 'old_snapshot_threshold = 0');
 $node->restart;
 
 my %searches;
-foreach my $case ([qw(hnsw vector l2 <->)], [qw(ivfflat vector l2 <->)],
-	[qw(inverted sparsevec ip <#>)])
+foreach my $case (
+	[qw(hnsw vector l2 <->)],
+	[qw(ivfflat vector l2 <->)],
+	[ 'inverted', 'sparsevec', 'ip', '<#>' ])
 {
 	my ($method, $type, $class, $operator) = @$case;
 
@@ -29,13 +31,22 @@ foreach my $case ([qw(hnsw vector l2 <->)], [qw(ivfflat vector l2 <->)],
 	$searches{$method} =
 		"SELECT id FROM $method ORDER BY v $operator '[3000,1]'::vector::$type LIMIT 1";
 }
-my @methods = sort keys %searches;
+# A count uses a bitmap scan, which reads no page of the table if VACUUM has removed all matches.
+$node->safe_psql(
+	'postgres', q{
+	CREATE TABLE words AS SELECT i AS id, to_tsvector('simple', (i <= 1000)::text) AS v
+		FROM generate_series(1, 2000) i;
+	CREATE INDEX ON words USING inverted (v);
+});
+$searches{words} =
+	q{SELECT count(id) FROM words WHERE v <#> bm25_query('words', 'simple', 'true') < 0};
+my @tables = sort keys %searches;
 
 # Another session deletes the nearest rows between two searches with one snapshot.
 my $changes = join(' ',
-	(map { "-c 'DELETE FROM $_ WHERE id <= 1000'" } @methods),
+	(map { "-c 'DELETE FROM $_ WHERE id <= 1000'" } @tables),
 	q{-c 'SELECT pg_sleep(6)' -c 'SELECT txid_current()' -c VACUUM});
-my $all = join('', map { "$searches{$_};\n" } @methods);
+my $all = join('', map { "$searches{$_};\n" } @tables);
 local $ENV{PGPORT} = $node->port;
 local $ENV{PGHOST} = $node->host;
 my (undef, $rows, $errors) = $node->psql(
@@ -45,6 +56,6 @@ my (undef, $rows, $errors) = $node->psql(
 	$all
 	\\! psql -Xq -o /dev/null $changes postgres
 	$all", on_error_stop => 0);
-is($rows, "1\n1\n1", 'only the first searches return rows');
-is(scalar(() = $errors =~ /snapshot too old/g), 3, 'the later ones fail');
+is($rows, "1\n1\n1\n1000", 'only the first searches return rows');
+is(scalar(() = $errors =~ /snapshot too old/g), 4, 'the later ones fail');
 done_testing();
