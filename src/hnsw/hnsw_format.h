@@ -30,7 +30,7 @@
  *   allocation and its reuse: layer, and `next` of a node above layer 0. The code is constant until
  *   the slot is freed. The heap TID changes only while the slot is a shell. All other parts are
  *   single aligned words (a link; the 8 bytes of an element with its state and its further rows) or
- *   bytes (state, and the bit TID_KILLED of a TID).
+ *   bytes (state, and the bits TID_MARKS of a TID).
  * - A page keeps its kind for ever. All slots of element pages are on layer 0, and those of upper
  *   pages are on higher layers.
  * - The vectors of a page's slots are stored one after the other in the vector stream, starting at

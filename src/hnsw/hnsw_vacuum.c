@@ -21,7 +21,8 @@
  * Memory: one byte per block, twelve bits per slot, and the links of dead elements as far as they
  * fit into maintenance_work_mem.
  *
- * Locks: one page at a time. No page lock is held while neighbors are selected.
+ * Locks: a node's page, and at most one further page that has a part of its element. No page lock
+ * is held while neighbors are selected.
  */
 #include "postgres.h"
 

@@ -39,7 +39,7 @@ typedef enum PartKind
 
 typedef struct PartHeader
 {
-	uint64 id;   /* changes when the page is reused, and never has an earlier value again */
+	uint64 id;   /* changes when the page is reused, never to an id that a reader expects */
 	uint16 part; /* PartKind */
 	uint16 count;
 	union

@@ -5,8 +5,8 @@
  * beyond it. So a long row can be written by several WAL records, and what a failed insert has left
  * is overwritten by the next one. The ring gets a further page if all of its pages are in use.
  *
- * Locks: an append holds the meta page exclusively, and locks at most two pending pages. Everyone
- * else locks one page at a time.
+ * Locks: an append holds the meta page exclusively, and locks at most two pending pages. Erasing
+ * holds it in share mode, and locks one pending page. Readers lock one page at a time.
  */
 #include "postgres.h"
 

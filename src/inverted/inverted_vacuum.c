@@ -6,9 +6,9 @@
  * zeroes all free pages, so that nothing of a removed row remains in the file. Its work is bounded,
  * whatever other sessions insert.
  *
- * Locks: one page at a time. The maintenance lock for each replacement, for each batch of zeroed
- * pages, and for the segments that others have written during the deletion. VACUUM does not sleep
- * while it holds that lock.
+ * Locks: one page at a time, except for pending rows (inverted_pending.c). The maintenance lock for
+ * each replacement, for each batch of zeroed pages, and for the segments that others have written
+ * during the deletion. VACUUM does not sleep while it holds that lock.
  */
 #include "postgres.h"
 

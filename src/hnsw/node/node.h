@@ -334,7 +334,7 @@ extern void duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, B
 /*
  * Copies the heap TIDs of the next list to `tids`, which has room for layout.duplicates_per_slot.
  * Returns their number, which may be 0. Called only if cursor->list is not NODE_NONE.
- * The TIDs may have TID_KILLED.
+ * The TIDs may have TID_MARKS.
  *
  * During recovery the cursor may restart instead, which changes cursor->restart_xid. It then
  * returns the owner's own row and all lists again. The caller holds no page lock.
