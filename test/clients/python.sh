@@ -1,11 +1,12 @@
 # Drivers and ORMs of Python, with pgvector-python. Their migrations create the extension "vector".
 python_install() {
 	micromamba create -y --root-prefix "$work/mamba" -p "$work/python" \
-		--override-channels -c conda-forge --file "$clients/python/packages.txt"
+		--override-channels -c conda-forge python=3.13 pip &&
+		"$work/python/bin/pip" install --no-cache-dir -r "$clients/python/packages.txt"
 }
 
 if command -v micromamba >/dev/null 2>&1; then
-	check "python: micromamba create" python_install
+	check "python: the packages are installed" python_install
 else
 	skipped python "micromamba is missing"
 fi
