@@ -33,7 +33,7 @@ def measure(data, sides, args):
     for heading, rows in zip(SEARCHES, searches(SEARCHES.values(), RECALL)):
         table += figures(f"{heading}, CPU µs", rows, lambda row: row["cpu_us"])
     (defaults,) = searches([("128MB", "none")], None)
-    changes = run(writes.measure_changes, inserts=1000, delete=0)["changes"]
+    changes = run(writes.measure_changes, inserts=1000, delete=0, filter="none")["changes"]
     return {"summary": [
         *figures("default settings (128 MB of buffers): search, CPU µs", defaults,
                  lambda row: row["cpu_us"]),
