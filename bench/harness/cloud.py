@@ -1,4 +1,5 @@
 """Measures searches and changes on a simulated cloud disk, with less memory than data."""
+import argparse
 import functools
 import shutil
 import time
@@ -27,6 +28,10 @@ SETTINGS = {  # PostgreSQL's defaults, which replace those of a tuned server
 }
 
 
+def is_cold(args: argparse.Namespace) -> bool:
+    return COLD in args.work
+
+
 class Documents(vectors.DataSet):
     """A set whose rows are chunks of documents. They have a text, and the adjacent rows of a
     document have the same `part`. The rows of each `tenant` are spread over the whole table."""
@@ -51,7 +56,6 @@ class Session:
 
     def __init__(self, side, memory_mb, args):
         self.side, self.memory_mb, self.args = side, memory_mb, args
-        self.is_cold = COLD in args.work
         self.disk = Disk()
         server.give_to_server(self.disk.path)
         side.server.environment = self.disk.environment
@@ -66,7 +70,7 @@ class Session:
         self.side.restart({"shared_buffers": f"{self.memory_mb}MB"})
         self.warmer = self.side.client(*sql.warm_up_search(self.side.data))
         self.full_at = self.disk.bytes_read() + self.memory_mb * MB
-        if not self.is_cold and self.side.db.index_bytes() < self.memory_mb * MB:
+        if not is_cold(self.args) and self.side.db.index_bytes() < self.memory_mb * MB:
             for _ in range(PREWARM_PASSES):
                 self.side.db.prewarm()
 
@@ -98,7 +102,7 @@ class Session:
         # the first statement of a connection also reads the catalogs; it gets the last query
         worker.position = len(self.side.data.queries.ids) - 1
         worker.latencies(value, 1)
-        warmed = {} if self.is_cold else self.warm_up()
+        warmed = {} if is_cold(self.args) else self.warm_up()
         worker.position = self.next_query
         self.next_query += self.args.count
         return np.mean([self.cost(lambda: worker.latencies(value, 1))
@@ -166,14 +170,14 @@ def open_set(args):
     if unknown := set(args.work) - {*SEARCHES, *CHANGES}:
         raise Failure(f"{', '.join(unknown)}: the kinds of work are "
                       f"{', '.join([*SEARCHES, *CHANGES])}")
-    if COLD in args.work and len(args.work) > 1:
+    if is_cold(args) and len(args.work) > 1:
         raise Failure(f"{COLD} needs a run of its own")
     data = Documents(**vars(vectors.open_set(args)))
     series = sum(2 if name in SEARCHES and args.recall else 1
                  for name in {*SEARCHES, "insert", "update"}.intersection(args.work))
     if series * args.count >= len(data.queries.ids):
         raise Failure("queries would repeat: use more --queries, or a lower --count")
-    if COLD in args.work and series * args.count >= TENANTS:
+    if is_cold(args) and series * args.count >= TENANTS:
         raise Failure("tenants would repeat: use a lower --count")
     return data
 
@@ -200,9 +204,9 @@ def measure(data, sides, args):
     vector_bytes = data.rows * data.dimensions * np.dtype(sql.ELEMENTS[data.type]).itemsize
     rows = []
     for side in sides:
-        if side.method == "btree" or "keyed" in side.flags and COLD not in args.work:
+        if side.method == "btree" or "keyed" in side.flags and not is_cold(args):
             raise Failure(f"{side.label} cannot be a side of this measurement")
-        side.open(data, ["tenant" if COLD in args.work else "part"])
+        side.open(data, ["tenant" if is_cold(args) else "part"])
         side.prepare_searches()
         side.settings |= SETTINGS | side.given_settings
         if "io_method" in server.setting_names(side.installation.bindir):

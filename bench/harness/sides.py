@@ -439,10 +439,9 @@ class Qdrant(Library):
         prefix = ""
         for comparison in condition.comparisons:
             column = self.data.queries.column(comparison.column)
-            if column.dtype == float or np.ma.isMA(column) or isinstance(comparison.value, float):
-                return None  # its payload indexes and filters are for integers without nulls
-            if comparison.operator == RANGE:
-                return None
+            if (column.dtype == float or np.ma.isMA(column) or isinstance(comparison.value, float)
+                    or comparison.operator == RANGE):
+                return None  # the peer only has single comparisons of integers without nulls
             value = "query" if comparison.value is None else comparison.value
             prefix += f"{comparison.column}:{comparison.operator}:{value}:"
         return self.workers[0].with_prefix(prefix)

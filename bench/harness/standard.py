@@ -62,9 +62,8 @@ STANDARD = {
 TEN_MILLION = "--synthetic 10000000 --queries 500"
 HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --synthetic 100000000 --queries 500 --type int8vec "
                    "--all maintenance_work_mem=4GB")
-WIDE_ROWS = ("--dimensions 768 --type halfvec --synthetic 10000000 "
-             "--all memory=8GB,maintenance_work_mem=2GB,max_wal_size=1GB")
-WIDE = f"{WIDE_ROWS} --queries 500"
+WIDE = (f"--dimensions 768 --type halfvec {TEN_MILLION} "
+        "--all memory=8GB,maintenance_work_mem=2GB,max_wal_size=1GB")
 KINDS = {"hnsw": "hnswc", "ivfflat": "hnswc,ivfflat"}
 KEYED_KINDS = {"hnsw": "hnswc", "ivfflat": "hnswc,ivfflat,keyed"}
 
@@ -72,9 +71,8 @@ KEYED_KINDS = {"hnsw": "hnswc", "ivfflat": "hnswc,ivfflat,keyed"}
 def large_filters(column: str, *filters: str) -> dict[str, str]:
     """Compares a key column of ivfflat with a B-tree beside hnsw. The inserts reuse the indexes."""
     sides = " ".join(KEYED_KINDS.values())
-    return {f"768-{column}-search": f"search {IMAGENET} {sides} {WIDE_ROWS} "
-                                    "--queries 200 --recall 0.95 --rounds 7 --seconds 0.5 "
-                                    f"--filter {' '.join(filters)}",
+    return {f"768-{column}-search": f"search {IMAGENET} {sides} {WIDE} --recall 0.95 "
+                                    f"--rounds 7 --seconds 0.5 --filter {' '.join(filters)}",
             **{f"768-{column}-changes-{kind}": f"changes {IMAGENET} {side} {WIDE} --delete 0 "
                                                f"--rounds 5 --filter {filters[0]}"
                for kind, side in KEYED_KINDS.items()}}

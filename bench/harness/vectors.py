@@ -79,22 +79,18 @@ class Filter(NamedTuple):
 
     def passes(self, rows, queries):
         """Returns a mask of the rows, or one such mask for each query."""
-        return functools.reduce(operator.and_, (comparison.passes_first(rows, queries)
-                                                for comparison in self.comparisons))
-
-    def passes_first(self, rows: Rows, queries: Rows) -> np.ndarray:
-        """Like passes(), but ignores `also`."""
+        others = self.also.passes(rows, queries) if self.also else True
         column = rows.column(self.column)
         if not_numeric(column) and (self.value is not None or self.operator not in ("=", "<>")):
             raise Failure(f"the filter {self.name} needs a column of numbers such as -1200.5 "
                           f"({not_numeric(column)}); texts allow only =query and <>query")
         if self.operator == RANGE:
             start = queries.column("part")[:, None] * self.range_starts // PARTS
-            return (column >= start) & (column < start + self.value)
+            return (column >= start) & (column < start + self.value) & others
         value = queries.column(self.column)[:, None] if self.value is None else self.value
         # an empty cell is NULL in SQL, and passes no filter
         return (COMPARISONS[self.operator](np.ma.getdata(column), np.ma.getdata(value))
-                & ~np.ma.getmask(column) & ~np.ma.getmask(value))
+                & ~np.ma.getmask(column) & ~np.ma.getmask(value) & others)
 
 
 def filter_columns(conditions: Iterable[Filter | None]) -> list[str]:
