@@ -107,7 +107,7 @@ like(run($new, 'take.sql'), qr/could not connect/, 'take.sql fails if the old sh
 $old->start;
 sql($new, 'ALTER TABLE items ADD CONSTRAINT obstacle CHECK (id < 100)');
 is(run($new, 'take.sql'), '', 'and can be repeated');
-await($new, 'sync_error_count > 0 FROM pg_stat_subscription_stats');
+$new->wait_for_log(qr/violates check constraint "obstacle"/);
 swap_refuses('the initial copy fails', qr/not completed the initial copy/);
 
 # the way back, as in docs/SCALING.md
