@@ -65,6 +65,7 @@ select_from(Oid table, bool has_children, const List *values)
 static void
 run_query(Query *query, DestReceiver *receiver)
 {
+	PlannedStmt *plan;
 	QueryDesc *running;
 
 	receiver->rStartup = None_Receiver->rStartup;
@@ -72,8 +73,10 @@ run_query(Query *query, DestReceiver *receiver)
 	receiver->rDestroy = None_Receiver->rDestroy;
 	receiver->mydest = DestNone;
 	PushActiveSnapshot(ActiveSnapshotSet() ? GetActiveSnapshot() : GetTransactionSnapshot());
-	running = CreateQueryDesc(PLAN_QUERY(query), "", GetActiveSnapshot(), InvalidSnapshot, receiver,
-							  NULL, NULL, 0);
+	plan = PLAN_QUERY(query);
+	DROP_IDLE_PERMISSIONS(plan);
+	running =
+		CreateQueryDesc(plan, "", GetActiveSnapshot(), InvalidSnapshot, receiver, NULL, NULL, 0);
 	ExecutorStart(running, 0);
 	EXECUTOR_RUN_ALL(running);
 	ExecutorFinish(running);
