@@ -39,14 +39,12 @@ def point_finder(side, worker, data, condition, exact):
 
 
 def trace_curve(point_at, values, targets):
-    """Returns the points that are needed to interpolate between the target recalls."""
+    """Returns the points that are needed to interpolate between the target recalls. A flat curve
+    may rise later: with a filter, the smaller values all lead to the same search."""
     points = []
     for value in values:
         points.append(point_at(value))
-        misses = [1 - point.recall for point in points]
-        # with a filter, the smallest values all lead to the same search
-        stalled = len(misses) > 7 and misses[-1] > .95 * misses[-4]
-        if points[-1].recall >= max(targets) or stalled:
+        if points[-1].recall >= max(targets):
             break
     return points
 
