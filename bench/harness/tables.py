@@ -11,7 +11,7 @@ LABELS = {  # what the documents call the values of key columns; other values ke
     "hnswc ivfflat included": "hnswc ivfflat with INCLUDE",
     "hnswc ivfflat keyed": "hnswc ivfflat with key columns",
     "hnswc ivfflat keyed grown": "hnswc ivfflat with key columns, grown",
-    "hnswc gin": "GIN with ts_rank",
+    "hnswc gin": "GIN",
     "pgvector": "pgvector hnsw",
     "pgvector halfvec": "pgvector hnsw on halfvec",
     "qdrant": "Qdrant",
