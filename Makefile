@@ -54,8 +54,9 @@ VECTOR_LIBRARY = src/alias/vector$(DLSUFFIX)
 
 # The library does not depend on the CPU of the build: it chooses instruction sets at run time.
 PG_CPPFLAGS = -I$(srcdir)/src
-PG_CFLAGS = -Wextra -Wno-unused-parameter -Wno-sign-compare -Wno-missing-field-initializers \
-	$(if $(WERROR),-Werror) -MMD -MP
+# gnu2x is C23, under the name that Debian 12's compiler also knows.
+PG_CFLAGS = -std=gnu2x -Wextra -Wno-unused-parameter -Wno-sign-compare \
+	-Wno-missing-field-initializers $(if $(WERROR),-Werror) -MMD -MP
 SHLIB_LINK = -lm
 # Without this, the library might call another module's functions that have the same names.
 # The version scripts prevent the opposite.

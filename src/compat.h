@@ -10,6 +10,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "nodes/nodeFuncs.h"
 #include "nodes/tidbitmap.h"
 #include "pgstat.h"
 #include "storage/lwlock.h"
@@ -397,6 +398,24 @@ typedef struct BitmapPages
 #endif
 
 /* --- The planner --- */
+
+/*
+ * Older headers declare callbacks with "()", which in C23 means that they take no arguments. Since
+ * 16, the functions that walk a tree are macros that cast their callback.
+ */
+#define ANY_FUNCTION(result, function) ((result(*)())(void (*)(void))(function))
+#if PG_VERSION_NUM < 160000
+#define expression_tree_walker(node, walker, context) \
+	expression_tree_walker(node, ANY_FUNCTION(bool, walker), context)
+#define expression_tree_mutator(node, mutator, context) \
+	expression_tree_mutator(node, ANY_FUNCTION(Node *, mutator), context)
+#define query_tree_walker(query, walker, context, flags) \
+	query_tree_walker(query, ANY_FUNCTION(bool, walker), context, flags)
+#define planstate_tree_walker(state, walker, context) \
+	planstate_tree_walker(state, ANY_FUNCTION(bool, walker), context)
+#endif
+#define SET_COST_ESTIMATOR(index, function) \
+	((index)->amcostestimate = (typeof((index)->amcostestimate)) ANY_FUNCTION(void, function))
 
 /*
  * The parameters of planner_hook, and what the hook passes on with a query; planner(), with all

@@ -28,6 +28,7 @@
 #include <math.h>
 
 #include "am/am.h"
+#include "compat.h"
 #include "jit/jit.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"

@@ -91,7 +91,7 @@ key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses)
 	finder->index = *index;
 	finder->index.nkeycolumns = handler_vector_column(index);
 	finder->index.amcanorderbyop = false;
-	finder->index.amcostestimate = note_clauses;
+	SET_COST_ESTIMATOR(&finder->index, note_clauses);
 	(void) standard_paths_of_indexes(root, index->rel, list_make1(finder));
 	*clauses = finder->clauses;
 	return key_count(root, index, *clauses) > 0;

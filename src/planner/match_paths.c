@@ -191,7 +191,7 @@ add_paths_of_index(PlannerInfo *root, IndexOptInfo *index)
 	*(MatchIndex *) copy = (MatchIndex){*index, index};
 	copy->amhasgetbitmap = true;
 	copy->amhasgettuple = copy->amcanorderbyop = false;
-	copy->amcostestimate = estimate_matches;
+	SET_COST_ESTIMATOR(copy, estimate_matches);
 	copy->indrestrictinfo = list_concat(own, index->indrestrictinfo);
 	table = *rel;
 	table.indexlist = list_make1(copy);

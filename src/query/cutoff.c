@@ -26,6 +26,7 @@
 #include <math.h>
 
 #include "access/stratnum.h"
+#include "compat.h"
 #include "executor/executor.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/plannodes.h"

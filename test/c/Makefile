@@ -8,7 +8,7 @@
 CC = gcc
 # -g1 is enough for stack traces, and compiles faster than -g.
 CFLAGS = -O2 -g1 -Wall -Wextra -Werror
-ALL_CFLAGS = -std=gnu11 -I../../src $(CFLAGS) $(VARIANT_CFLAGS)
+ALL_CFLAGS = -std=gnu2x -I../../src $(CFLAGS) $(VARIANT_CFLAGS)
 # With -O2, compiling the instrumented code takes longer than running it.
 SANITIZE = -Og -fsanitize=address,undefined -fno-sanitize-recover=all
 NEON_CC = aarch64-linux-gnu-gcc

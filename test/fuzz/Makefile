@@ -6,7 +6,7 @@
 #
 # FUZZ_SECONDS is the time for each target, and FUZZ_JOBS the number that run in parallel.
 CLANG = clang
-CFLAGS = -std=gnu11 -O1 -g -Wall -Wextra -I../../src \
+CFLAGS = -std=gnu2x -O1 -g -Wall -Wextra -I../../src \
 	-fsanitize=fuzzer,address,undefined -fno-sanitize-recover=all
 FUZZ_SECONDS = 12
 FUZZ_JOBS = 2

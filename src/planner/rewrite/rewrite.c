@@ -15,6 +15,7 @@
 #include "access/stratnum.h"
 #include "am/am.h"
 #include "catalog/pg_type.h"
+#include "compat.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "catalog/pg_class.h"
+#include "compat.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "planner/rewrite/rewrite.h"

@@ -11,6 +11,7 @@
 #include "access/table.h"
 #include "am/am.h"
 #include "catalog/pg_inherits.h"
+#include "compat.h"
 #include "library.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
