@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the relevance of keyword rankings as nDCG@10, on a collection in the format of BEIR.
 
 The ranking codes is hnswc with the function split_codes() of docs/KEYWORDS.md. The rankings hnswc,

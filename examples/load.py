@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Loads vectors by binary COPY with psycopg 3 or psycopg2, and then creates the index.
 
     load.py 100000 "dbname=mydb"

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Finds passages for a question in documents that are split into chunks, with psycopg 3.
 
     retrieve.py "how do I make coffee" "dbname=mydb"

@@ -29,7 +29,10 @@ jobs:
           init-shell: none
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
+      - uses: actions/setup-python@v5
+        with:
+          python-version-file: .python-version
       - run: ${{ inputs.command }}
       - if: failure()
         run: tar -czf logs.tar.gz --exclude='*_data' /tmp/hnswc-test.*/work/*log

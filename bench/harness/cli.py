@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from . import report, results, standard
+from . import install, report, results, standard
 from .common import ROOT, Failure, say
 
 SIDES_HELP = ("ENGINE[,WORD]...: hnswc, hnswc@COMMIT, hnswc_pgvector, pgvector, installed, "
@@ -212,9 +212,9 @@ def create_parser():
 
 
 def install_packages():
+    install.enter_python_environment()
     if subprocess.run([ROOT / "test/tools/deps", "server", "bench"], check=False).returncode:
         raise Failure("the packages of the benchmark are not installed")
-    importlib.invalidate_caches()
 
 
 def measure(args, words):

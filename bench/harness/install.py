@@ -6,6 +6,7 @@ import re
 import shutil
 import sys
 from dataclasses import dataclass, replace
+from importlib import metadata
 from pathlib import Path
 
 from .common import CPUS, ROOT, Failure, Unavailable, cache, digest, run, say, scratch
@@ -15,6 +16,7 @@ CONDA_PACKAGES = {
     "faiss": ("faiss=1.7.4=*cpu*", "numpy<2"),  # newer packages are built without AVX2
     "models": ("onnxruntime=*=*cpu*", "pytorch-cpu", "transformers", "numpy"),
 }
+VENV = ROOT / "test/tools/venv"
 SOURCES = ("Makefile", "hnswc.control", "migrate/*.sql", "sql/*.*", "src/**/*.[ch]", "src/*.map")
 
 
@@ -51,21 +53,22 @@ def conda_version(environment, package):
     return json.loads(record.read_text())["version"]
 
 
+def enter_python_environment() -> None:
+    """Starts the program again with the packages of requirements.txt, unless it has them."""
+    path = cache("python")
+    if Path(sys.prefix) != path:
+        run(VENV, path, input=(ROOT / "bench/requirements.txt").read_text())
+        os.execv(path / "bin/python", [path / "bin/python", *sys.argv])
+
+
 def pypi_environment(package, version):
-    """Returns the directory of a virtual environment with the system's modules and a package from
-    PyPI."""
+    """Returns the directory of a virtual environment with numpy and a package from PyPI."""
     path = cache("pypi") / f"{package}-{version}"
-    if not (path / "complete").exists():
-        say(f"installing {package} {version} from PyPI")
-        try:
-            run(sys.executable, "-m", "venv", "--clear", "--system-site-packages", "--without-pip",
-                path)
-            run(path / "bin/python", "-m", "pip", "install", "--quiet", "--ignore-installed",
-                "--only-binary", ":all:", f"{package}=={version}")
-        except Failure as failure:
-            raise Unavailable(f"pip could not install {package} {version} from PyPI: "
-                              + str(failure).splitlines()[-1]) from None
-        (path / "complete").touch()
+    try:
+        run(VENV, path, input=f"{package}=={version}\nnumpy=={metadata.version('numpy')}")
+    except Failure as failure:
+        raise Unavailable(f"pip could not install {package} {version} from PyPI: "
+                          + str(failure).splitlines()[-1]) from None
     return path
 
 
@@ -207,7 +210,7 @@ def copy_postgres(pg_config, root):
 def client():
     """Compiles client.c and returns the program."""
     program, pg_config = scratch() / "client", system_pg_config()
-    run("gcc", "-O2", "-o", program, ROOT / "bench/client.c",
+    run("gcc", "-std=gnu23", "-O2", "-o", program, ROOT / "bench/client.c",
         "-I" + run(pg_config, "--includedir"), "-L" + run(pg_config, "--libdir"), "-lpq")
     return program
 
@@ -216,7 +219,8 @@ def client():
 def cloud_disk():
     """Compiles cloud_disk.c and returns the library."""
     library = scratch() / "cloud_disk.so"
-    run("gcc", "-O2", "-shared", "-fPIC", "-o", library, ROOT / "bench/cloud_disk.c", "-ldl")
+    run("gcc", "-std=gnu23", "-O2", "-shared", "-fPIC", "-o", library, ROOT / "bench/cloud_disk.c",
+        "-ldl")
     return library
 
 
@@ -224,5 +228,6 @@ def cloud_disk():
 def hnswlib_peer():
     """Compiles hnswlib_peer.cpp for this processor, as is usual for hnswlib."""
     program = scratch() / "hnswlib_peer"
-    run("g++", "-O3", "-march=native", "-pthread", "-o", program, ROOT / "bench/hnswlib_peer.cpp")
+    run("g++", "-std=gnu++23", "-O3", "-march=native", "-pthread", "-o", program,
+        ROOT / "bench/hnswlib_peer.cpp")
     return program

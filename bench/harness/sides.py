@@ -406,7 +406,7 @@ class Faiss(Library):
 class Qdrant(Library):
     """Qdrant's embedded engine, with a payload index for each column of the filters."""
     method = "hnsw"
-    version = "0.9.0"
+    version = "0.10.0"
     OPTIONS = {"m": 16, "ef_construction": 100, "bits": 4, "oversampling": 2}  # with defaults
     COSINE = "cosine"
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
+import h5py
 import numpy as np
 
 from . import mixture, sentences
@@ -274,8 +275,6 @@ def read_set(path, args):
     if path.name == FASHION:
         return fashion_mnist("train"), fashion_mnist("t10k"), {}, {}, "l2"
     if path.is_file():
-        import h5py  # not at the top: the tests of columns need only numpy
-
         with h5py.File(path) as file:
             base, queries = (np.asarray(file[name], np.float32) for name in ("train", "test"))
             return base, queries, {}, {}, HDF5_METRICS.get(file.attrs.get("distance"))

@@ -33,7 +33,7 @@ by_python() { # MODULE ROWS DIMENSIONS: the program cannot import the other driv
 	[ "$1" = psycopg ] || hidden=psycopg
 	mkdir -p "$work/hidden_$1"
 	echo "raise ImportError('hidden')" >"$work/hidden_$1/$hidden.py"
-	has "$(adapted load.py "$3" | PYTHONPATH=$work/hidden_$1 /usr/bin/python3 -B - "$2")" \
+	has "$(adapted load.py "$3" | PYTHONPATH=$work/hidden_$1 "$python" -B - "$2")" \
 		"$2 rows by $1"
 	loaded loaded_by_python "$2" "$3"
 }
@@ -41,7 +41,7 @@ by_python() { # MODULE ROWS DIMENSIONS: the program cannot import the other driv
 by_numpy() { # ROWS DIMENSIONS
 	has "$(adapted load.py "$2" |
 		sed 's/return \(\[math.sin.*\)/import numpy; return numpy.array(\1, numpy.float32)/' |
-		/usr/bin/python3 - "$1")" 'nearest to the seventh: 7$'
+		"$python" - "$1")" 'nearest to the seventh: 7$'
 	loaded loaded_by_python "$@"
 }
 
@@ -50,7 +50,7 @@ by_readme() {
 	query "CREATE SCHEMA readme"
 	export PGOPTIONS="${PGOPTIONS:-} -c search_path=readme,public"
 	query "$(grep -m1 '^CREATE TABLE items' "$readme")"
-	has "$(sed -n '/^```python/,/^```/{/^```/d; s/dbname=app//; p}' "$readme" | /usr/bin/python3)" \
+	has "$(sed -n '/^```python/,/^```/{/^```/d; s/dbname=app//; p}' "$readme" | "$python")" \
 		'^\[\(1,\),'
 	same "$(query "SELECT count(*) FROM items")" 10000
 	query "DROP SCHEMA readme CASCADE"
@@ -70,19 +70,11 @@ else
 	skipped "bulk loading: C" "gcc or libpq's headers are missing"
 fi
 for module in psycopg psycopg2; do
-	if /usr/bin/python3 -c "import $module" >/dev/null 2>&1; then
-		check "bulk loading: Python, $module" by_python "$module" 5000 8
-		check "bulk loading: Python, $module, 1,536 dimensions" by_python "$module" 100 1536
-		[ "$module" != psycopg ] || check "bulk loading: the README's example" by_readme
-	else
-		skipped "bulk loading: Python" "$module is missing"
-	fi
+	check "bulk loading: Python, $module" by_python "$module" 5000 8
+	check "bulk loading: Python, $module, 1,536 dimensions" by_python "$module" 100 1536
 done
-if /usr/bin/python3 -c "import numpy, psycopg" >/dev/null 2>&1; then
-	check "bulk loading: numpy arrays" by_numpy 100 1536
-else
-	skipped "bulk loading: numpy arrays" "numpy or psycopg is missing"
-fi
+check "bulk loading: the README's example" by_readme
+check "bulk loading: numpy arrays" by_numpy 100 1536
 node_directory js
 if [ -d "$work/js/node_modules" ]; then
 	check "bulk loading: Node" by_node 5000 8
