@@ -242,6 +242,24 @@ multiply_pairs(Bytes levels, Bytes q)
 #endif
 }
 
+/*
+ * Returns sum + a * b. A compiler would fuse the two operations in some loops and not in others, so
+ * that a distance would depend on the format of equal numbers.
+ */
+static inline Floats
+multiply_add(Floats sum, Floats a, Floats b)
+{
+#if defined(KERNELS_AVX512)
+	return (Floats) _mm512_fmadd_ps((__m512) a, (__m512) b, (__m512) sum);
+#elif defined(KERNELS_AVX2)
+	return (Floats) _mm256_fmadd_ps((__m256) a, (__m256) b, (__m256) sum);
+#elif defined(KERNELS_NEON)
+	return (Floats) vfmaq_f32((float32x4_t) sum, (float32x4_t) a, (float32x4_t) b);
+#else
+	return sum + a * b;
+#endif
+}
+
 /* Multiplies shorts and adds two products to each lane of `sum`. */
 static inline Ints
 add_products(Ints sum, Shorts a, Shorts b)
@@ -359,9 +377,9 @@ add_terms(Metric metric, Floats sum, Floats a, Floats b)
 	Floats d = a - b;
 
 	if (metric == METRIC_IP)
-		return sum + a * b;
+		return multiply_add(sum, a, b);
 	if (metric == METRIC_L2)
-		return sum + d * d;
+		return multiply_add(sum, d, d);
 	return sum + (Floats) ((Ints) d & INT32_MAX);
 }
 
@@ -464,9 +482,9 @@ typedef struct CosineSums
 static ALWAYS_INLINE void
 add_cosine(CosineSums *sums, Floats a, Floats b)
 {
-	sums->ab += a * b;
-	sums->aa += a * a;
-	sums->bb += b * b;
+	sums->ab = multiply_add(sums->ab, a, b);
+	sums->aa = multiply_add(sums->aa, a, a);
+	sums->bb = multiply_add(sums->bb, b, b);
 }
 
 static ALWAYS_INLINE void
