@@ -1,11 +1,10 @@
 // Sequelize with pgvector's types.
 import Sequelize from 'sequelize';
-import pgvector from 'pgvector/sequelize';
+import * as pgvector from 'pgvector/sequelize';
 import { SparseVector } from 'pgvector';
 import { assert, assertOrder, bitQuery, bits, check, query, vectors } from './common.js';
 
 const { DataTypes } = Sequelize;
-pgvector.registerTypes(Sequelize);
 const sequelize = new Sequelize({
 	dialect: 'postgres', logging: false, host: process.env.PGHOST, port: process.env.PGPORT,
 	username: process.env.PGUSER, database: process.env.PGDATABASE,

@@ -57,7 +57,7 @@ def assert_value(type_, row, found):
             found = Bit.from_binary(found)
         else:
             found = Bit(found if isinstance(found, str) else found.as_string().replace(" ", ""))
-    found = found if isinstance(found, np.ndarray) else found.to_numpy()
+    found = np.array(found) if isinstance(found, list) else found.to_numpy()
     np.testing.assert_array_equal(found, elements(type_, row))
 
 
