@@ -174,6 +174,7 @@ def hnswc_pgvector(commit=None):
 def make_install(source, pg_config, root):
     """Uses the system's gcc with PostgreSQL's flags, except warnings that it may not know."""
     flags = [flag for flag in run(pg_config, "--cflags").split() if not flag.startswith("-W")]
+    flags.append("-std=gnu17")  # for commits that are not valid C23; the others override it
     (source / "xlocale.h").touch()  # conda-forge's headers include it, but glibc removed it
     run("make", "-sC", source, f"-j{len(CPUS)}", "install", f"PG_CONFIG={pg_config}",
         f"DESTDIR={root}", "CC=gcc", f"CFLAGS={' '.join(flags)} -g", "with_llvm=no")
