@@ -211,7 +211,7 @@ def copy_postgres(pg_config, root):
 def client():
     """Compiles client.c and returns the program."""
     program, pg_config = scratch() / "client", system_pg_config()
-    run("gcc", "-std=gnu23", "-O2", "-o", program, ROOT / "bench/client.c",
+    run("gcc", "-std=gnu2x", "-O2", "-o", program, ROOT / "bench/client.c",
         "-I" + run(pg_config, "--includedir"), "-L" + run(pg_config, "--libdir"), "-lpq")
     return program
 
@@ -220,7 +220,7 @@ def client():
 def cloud_disk():
     """Compiles cloud_disk.c and returns the library."""
     library = scratch() / "cloud_disk.so"
-    run("gcc", "-std=gnu23", "-O2", "-shared", "-fPIC", "-o", library, ROOT / "bench/cloud_disk.c",
+    run("gcc", "-std=gnu2x", "-O2", "-shared", "-fPIC", "-o", library, ROOT / "bench/cloud_disk.c",
         "-ldl")
     return library
 
