@@ -47,7 +47,7 @@ PGVECTOR_VERSIONS = $(addprefix 0.7.,0 1 2 3 4) $(addprefix 0.8.,0 1 2 3 4 5 6 7
 # With these numbers, a database may have the objects of an earlier release. Only releases before
 # 1.0.0 have a second number, 1.0.N.
 VECTOR_EARLIER = 0.8.400 1.0.400 0.8.500 1.0.500 0.8.600 1.0.600 0.8.10000 0.8.10100 \
-	0.8.10200 $(PGVECTOR_VERSIONS)
+	0.8.10200 0.8.10300 $(PGVECTOR_VERSIONS)
 VECTOR_SYNONYMS = $(call synonyms,$(VECTOR_VERSION),$(VECTOR_EARLIER))
 VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql $(VECTOR_SYNONYMS)
 VECTOR_LIBRARY = src/alias/vector$(DLSUFFIX)

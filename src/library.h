@@ -13,7 +13,7 @@
 #include "fmgr.h"
 
 /* The release, as 10,000 * major + 100 * minor + patch version. */
-#define HNSWC_RELEASE 10300
+#define HNSWC_RELEASE 10400
 
 /* The values of IndexKind.id, which are stored on disk. */
 typedef enum KindId

@@ -1,0 +1,3 @@
+\echo Use "ALTER EXTENSION hnswc UPDATE" to load this file. \quit
+
+-- No object changes.
