@@ -16,7 +16,7 @@
 
 static const IndexKind hnsw_kind = {
 	.id = KIND_GRAPH,
-	.latest_version = HNSWC_VERSION,
+	.latest_version = VERSION_SECOND_ROW,
 	.copies_near_duplicates = true,
 	.define_options = graph_define_options,
 	.define_settings = graph_define_settings,

@@ -461,7 +461,7 @@ recall_measure(RecallSample *sample)
 	if (key_columns_are_hashed(state.index))
 		state.key_columns = key_columns_open(state.index, state_get(state.index));
 	else
-		ordered_key_open(state.index, &state.ordered);
+		ordered_key_open(state.index, state_get(state.index)->version, &state.ordered);
 	state.found.distances = palloc(state.limit * sizeof(double));
 	state.queries = palloc(sample->max_queries * sizeof(SampleQuery));
 	if (sample->queries != NULL)

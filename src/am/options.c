@@ -206,7 +206,7 @@ options_params(Relation index, IndexParams *params)
 	type = element_type(index, 0);
 	catalog_check_opclass(index);
 	if (!key_columns_are_hashed(index))
-		ordered_key_check_types(index);
+		ordered_key_check_columns(index);
 	column_params(index, type, column_dims(index, type), params);
 	params->kind->choose_params(options_of(index), type, is_table_cheap(index, params->spec.dims),
 								params);

@@ -26,7 +26,7 @@
  * too. A file's version is never lowered.
  */
 #define HNSWC_MIN_VERSION 7
-#define HNSWC_VERSION 10
+#define HNSWC_VERSION 11
 /* The only version with MetaPage.untrained, and the first one with MetaPage.centroids. */
 #define VERSION_UNTRAINED 8
 #define VERSION_CENTROIDS 9
@@ -34,6 +34,9 @@
 #define VERSION_VECTORLESS 10
 /* The first version in which an element of a graph may have a second row. */
 #define VERSION_SECOND_ROW 10
+/* The first version with ordered keys, and the one that changes their strings (ordered_key.h). */
+#define VERSION_ORDERED_KEYS 10
+#define VERSION_STRING_DIGESTS 11
 #define HNSWC_META_BLOCK 0
 
 /*

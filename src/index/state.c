@@ -97,6 +97,7 @@ state_create(Relation index, const MetaPage *meta)
 	state = palloc0(params.kind->state_size);
 	state->cxt = cxt;
 	state->uid = meta->uid;
+	state->version = meta->version;
 	state->params = params;
 	state->stores_vectorless = params.nkeys > 0 && meta->version >= VERSION_VECTORLESS;
 	check_params(index, &params);

@@ -24,6 +24,7 @@ typedef struct IndexState
 	PageCache heap_cache;  /* of the table; empty until a scan or an UPDATE reads it */
 	PageCache toast_cache; /* likewise for its TOAST table */
 	uint64 uid;
+	uint32 version; /* of the file's format */
 	IndexParams params;
 	/*
 	 * The index stores rows without a vector (null, or zero under cosine) under their keys, because

@@ -5,7 +5,7 @@
  * be neither searched nor changed. The planner ignores it, so queries read the table, and changes
  * of the table are not applied to the index. Before the first such change, the index is marked as
  * abandoned. Otherwise an older library, which can read its format, would miss new rows and return
- * deleted ones. The same holds for an index on a tsvector of version 7, which has no words.
+ * deleted ones. The same holds for the indexes of supported versions that is_defective() describes.
  *
  * An index of a newer format is in use by sessions that have a newer library. It is never
  * abandoned: changes of its table raise an error instead.
@@ -19,6 +19,8 @@
  */
 #include "postgres.h"
 
+#include "index/column/key_columns.h"
+#include "index/column/ordered_key.h"
 #include "index/kind.h"
 #include "index/version.h"
 #include "store/store.h"
@@ -27,6 +29,18 @@
 #define PGVECTOR_MAGIC 0xA953A953
 #define ABANDONED_MAGIC 0x58574E48 /* "HNWX" */
 #define ABANDONED_VERSION 0
+
+/*
+ * Returns true if an index of this version and element type could return wrong results. Version 7
+ * has only the hashes of a tsvector's words.
+ */
+static bool
+is_defective(Relation index, uint32 version, uint8 type)
+{
+	if (version == VERSION_ORDERED_KEYS)
+		return !key_columns_are_hashed(index) && ordered_key_may_hash_padding(index);
+	return version == HNSWC_MIN_VERSION && type == ELEMENT_TSVECTOR;
+}
 
 /* As a side effect, sets rd_amcache if the format is supported, and otherwise clears it. */
 uint32
@@ -42,15 +56,14 @@ version_of(Relation index)
 		Buffer buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_SHARE);
 		Page page = BufferGetPage(buffer);
 		uint32 magic = PageIsNew(page) ? 0 : page_meta(page)->magic;
+		uint8 type = page_meta(page)->type;
 
-		if (magic == PGVECTOR_MAGIC || magic == ABANDONED_MAGIC)
-			version = ABANDONED_VERSION;
-		else if (magic == HNSWC_MAGIC)
+		if (magic == HNSWC_MAGIC)
 			version = page_meta(page)->version;
-		if (magic == HNSWC_MAGIC && version == HNSWC_MIN_VERSION &&
-			page_meta(page)->type == ELEMENT_TSVECTOR)
-			version = ABANDONED_VERSION;
 		page_unlock(buffer);
+		if (magic == PGVECTOR_MAGIC || magic == ABANDONED_MAGIC ||
+			(magic == HNSWC_MAGIC && is_defective(index, version, type)))
+			version = ABANDONED_VERSION;
 	}
 	if (version >= HNSWC_MIN_VERSION && version <= kind_of(index)->latest_version)
 		index->rd_amcache = MemoryContextAlloc(index->rd_indexcxt, 1);

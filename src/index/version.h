@@ -10,8 +10,8 @@
 
 /*
  * Returns the format version of an index's file, or 0 if the index was abandoned, was built by
- * pgvector, or has version 7 and the type tsvector. Reads the meta page, but does not report
- * corruption.
+ * pgvector, or must be rebuilt for a defect of its version. Reads the meta page, but does not
+ * report corruption.
  */
 extern uint32 version_of(Relation index);
 /*

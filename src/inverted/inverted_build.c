@@ -47,11 +47,9 @@ inverted_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *pa
 	BlockNumber pages;
 	double visible;
 
-	/* raises an error for key columns that are too wide, before the file has a page */
-	ordered_key_open(index, &(OrderedColumns){0});
 	metapage_init(&meta, params, 0);
 	if (inverted_has_dictionary(params))
-		meta.version = VERSION_DICTIONARY;
+		meta.version = Max(VERSION_DICTIONARY, ordered_key_version(index));
 	memcpy(meta.kind_fields, &own, sizeof(own));
 	metapage_create(index, fork, &meta, NULL);
 	metapage_append(index, fork, PAGE_PENDING, &ring, sizeof(ring));

@@ -44,6 +44,7 @@ inverted_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_EQUAL(rerank, RERANK_INDEX);
 	META_CHECK_EQUAL(params_size, 0);
 	if (inverted_has_dictionary(&state->params))
-		META_CHECK_RANGE(version, VERSION_DICTIONARY, HNSWC_VERSION);
-	ordered_key_open(index, &((InvertedState *) state)->keys);
+		META_CHECK_RANGE(version, VERSION_DICTIONARY,
+						 Max(VERSION_DICTIONARY, ordered_key_version(index)));
+	ordered_key_open(index, meta->version, &((InvertedState *) state)->keys);
 }

@@ -51,6 +51,10 @@ inverted_count(Relation index, bool exact, IndexStats *result)
 	/* the next merge needs room for one segment */
 	if (nblocks - result->memory_pages - SEGMENT_MAX_PAGES > REINDEX_FREE * nblocks)
 		stats_advise_reindex(result, REINDEX_FREE_REASON);
+	if (!options_of(index)->reveal_counts && ordered_key_separates(index, HNSWC_VERSION) &&
+		!ordered_key_separates(index, state_get(index)->version))
+		stats_advise_reindex(result, "Users under row-level security cannot use the index, because "
+									 "its format may give different strings the same key.");
 }
 
 /* Returns the number of entries of a segment with this number of postings. */

@@ -219,8 +219,7 @@ ivf_prepare_cells(Relation heap, Relation index, IndexInfo *info, IndexParams *p
 	if (needs_finer_codes(index, params, sample))
 		params->spec.bits = options_default_bits(&params->spec);
 	metapage_init(&meta, params, ivf_params_size(params));
-	if (params->nkeys > 0)
-		meta.version = IVF_VERSION_KEYS;
+	meta.version = ordered_key_version(index);
 	lists.end = meta.params_block + pages_for(meta.params_size, PAGE_STREAM_SIZE);
 	memcpy(meta.kind_fields, &lists, sizeof(lists));
 	metapage_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, &meta, code_params);

@@ -28,9 +28,6 @@
 #include "index/column/ordered_key.h"
 #include "index/format.h"
 
-/* The format version of an index with key columns. The others have HNSWC_MIN_VERSION. */
-#define IVF_VERSION_KEYS 10
-
 /* The first byte of a row's key. It keeps rows without a vector out of the range of a search. */
 typedef enum IvfRowKind
 {

@@ -108,9 +108,10 @@ ivf_open(Relation index, IndexState *state, const MetaPage *meta)
 	const IvfParams *code_params;
 	OrderedColumns keys;
 
-	ordered_key_open(index, &keys);
+	ordered_key_open(index, meta->version, &keys);
 	state->params.key_size = keys.size;
-	META_CHECK_EQUAL(version, keys.n > 0 ? IVF_VERSION_KEYS : HNSWC_MIN_VERSION);
+	META_CHECK_RANGE(version, keys.n > 0 ? VERSION_ORDERED_KEYS : HNSWC_MIN_VERSION,
+					 ordered_key_version(index));
 	if (!fastscan_has_bits(spec->bits))
 		state_raise_no_quantizer(index, meta);
 	code_params = metapage_read_params(index, meta, ivf_params_size(&state->params));

@@ -11,6 +11,7 @@
 #include "index/column/definition.h"
 #include "index/column/element.h"
 #include "index/column/ordered_key.h"
+#include "index/version.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "planner/policies.h"
@@ -36,18 +37,11 @@ key_expression(Relation index, int column)
 	return (Node *) makeVar(1, numbers[column], type, typmod, collation, 0);
 }
 
-/*
- * Returns true if an index tells all values of a key column apart. It stores a numeric as a float8,
- * so neighbors with more digits, or beyond its range, share their postings. Equal hashes of strings
- * are too rare to count.
- */
+/* Returns true if rows with different values of the key columns share no postings. */
 static bool
-separates_values(Relation index, int column)
+separates_keys(Relation index)
 {
-	OrderedColumns keys;
-
-	ordered_key_open(index, &keys);
-	return keys.columns[column].type != NUMERICOID || keys.columns[column].is_short_numeric;
+	return version_is_supported(index) && ordered_key_separates(index, state_get(index)->version);
 }
 
 /* Returns the key column that a condition on table 1 fixes, or NULL. */
@@ -102,14 +96,14 @@ term_access_of(Relation index, const List *others, const List *policies, List **
 	{
 		FixedKey *key = find_fixed_key(index, lfirst(cell));
 
-		hides_more = hides_more || key == NULL || !separates_values(index, key->column);
+		hides_more = hides_more || key == NULL;
 		if (key == NULL)
 			continue;
 		columns = bms_add_member(columns, key->column);
 		*keys = lappend(*keys, key);
 	}
 	if (*keys != NIL && bms_num_members(columns) == element_column(index) &&
-		(!hides_more || reveals || is_revealed_by(index, others)))
+		((!hides_more && separates_keys(index)) || reveals || is_revealed_by(index, others)))
 		return TERM_ACCESS_KEYS;
 	*keys = NIL;
 	return reveals ? TERM_ACCESS_ALL : TERM_ACCESS_NONE;

@@ -118,6 +118,15 @@ INSERT INTO fixtures (name, type, nrows, definition, op, filter, query) VALUES
 	('inverted_many_keys', 'sparsevec(1000000000)', 200, 'inverted (id, v sparsevec_cosine_ops)',
 		'<=>', 'id IN (2, 13, 50, 101, 152, 199, 401)', NULL);
 
+-- Keys of text and char(n): hashes in format 10, and digests in format 11.
+INSERT INTO fixtures (name, type, nrows, definition, op, filter, query)
+SELECT kind || '_' || form, type, 120, format('%s (tag, (tenant::char(3)), v)', kind), op,
+	$$tag = 'b' AND tenant::char(3) = '1'$$, replace(query, 'NAME', kind || '_' || form)
+FROM unnest('{hashes,digests}'::text[]) form, (VALUES
+	('ivfflat', 'vector(6)', '<->', NULL),
+	('inverted', 'tsvector', '<#>', $$bm25_query('NAME', 'simple', strip(v)::text)$$))
+	kinds (kind, type, op, query);
+
 CREATE FUNCTION fixture_create_table(f fixtures) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	EXECUTE format('CREATE TABLE %I (id int, tenant smallint, tag text, v %s)', f.name, f.type);

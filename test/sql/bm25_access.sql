@@ -208,15 +208,16 @@ SET LOCAL row_security = off;
 SELECT bm25_query('t', 'simple', 'w1');
 ROLLBACK;
 
--- An index tells numeric keys apart only within the range of a float8.
-CREATE FUNCTION hides_neighbor(type text, own numeric, other numeric) RETURNS bool
+-- An index tells numeric keys apart only within the range of a float8. It does tell strings apart
+-- that have the same hashtextextended().
+CREATE FUNCTION hides_neighbor(type text, own text, other text) RETURNS bool
 LANGUAGE plpgsql AS $$
 DECLARE
 	is_hidden bool;
 BEGIN
 	EXECUTE format('CREATE TABLE numbered (tenant %s, words tsvector)', type);
 	CREATE INDEX ON numbered USING inverted (tenant, words);
-	INSERT INTO numbered VALUES (other, 'merger');
+	EXECUTE format('INSERT INTO numbered VALUES (%L, %L)', other, 'merger');
 	ALTER TABLE numbered ENABLE ROW LEVEL SECURITY;
 	EXECUTE format('CREATE POLICY own ON numbered USING (tenant = %L)', own);
 	GRANT SELECT ON numbered TO regress_searcher;
@@ -228,10 +229,12 @@ BEGIN
 	RETURN is_hidden;
 END $$;
 SELECT type, hides_neighbor(type, own, other) FROM (VALUES
-	('numeric(3, 2)', 1, 1.01),
-	('numeric(3, 2)', 1.000000000000000000001, 1),
-	('numeric(3, 400)', 1e-399, 2e-399),
-	('numeric(3, -400)', 1e400, 2e400)) keys (type, own, other);
+	('numeric(3, 2)', '1', '1.01'),
+	('numeric(3, 2)', '1.000000000000000000001', '1'),
+	('numeric(3, 400)', '1e-399', '2e-399'),
+	('numeric(3, -400)', '1e400', '2e400'),
+	('text', 'ZKW56D2Y9IfL', 'acme'),
+	('char(20)', 'ZKW56D2Y9IfL', 'acme')) keys (type, own, other);
 
 -- With FORCE, the owner has the statistics of all rows, but no index.
 ALTER TABLE t OWNER TO regress_proprietor, FORCE ROW LEVEL SECURITY;

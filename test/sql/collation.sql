@@ -23,6 +23,27 @@ SELECT id FROM words WHERE a = 'a' ORDER BY v <-> '[0,0]' LIMIT 3;
 SELECT id FROM words WHERE a = 'a'::name COLLATE ignore_case ORDER BY v <-> '[0,0]' LIMIT 3;
 SELECT count(*) FROM hnswc_check('words_idx', true);
 
+-- The padding of a char(n) is not a part of its key. Such a hash does not separate tenants.
+CREATE TABLE padded (a char(8) COLLATE ignore_case, v vector(2), w tsvector);
+INSERT INTO padded SELECT a, v, 'word' FROM words;
+CREATE INDEX ON padded USING ivfflat (a, v);
+CREATE INDEX ON padded USING inverted (a, w);
+SELECT v FROM padded WHERE a = 'a' ORDER BY v <-> '[0,0]' LIMIT 2;
+SELECT count(*) FROM padded WHERE a = 'B ' AND w <#> bm25_query('padded', 'simple', 'word') < 0;
+CREATE ROLE regress_collated;
+GRANT SELECT ON padded TO regress_collated;
+ALTER TABLE padded ENABLE ROW LEVEL SECURITY;
+CREATE POLICY own ON padded USING (a = 'a');
+BEGIN;
+SET LOCAL ROLE regress_collated;
+SELECT pg_stat_get_xact_numscans('padded'::regclass) AS scans \gset
+SELECT bm25_query('padded', 'simple', 'word') IS NOT NULL AS has_weights;
+SELECT pg_stat_get_xact_numscans('padded'::regclass) > :scans AS reads_table;
+COMMIT;
+SELECT format_version, reindex FROM hnswc_stats('padded_a_w_idx');
+DROP TABLE padded;
+DROP ROLE regress_collated;
+
 -- a unique index with another collation does not limit a table to one row
 CREATE TABLE names (name text UNIQUE, v vector(2));
 INSERT INTO names VALUES ('a', '[10.4,1]'), ('A', '[200,1]');

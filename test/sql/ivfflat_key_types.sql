@@ -158,6 +158,27 @@ SET enable_sort = off;
 SELECT v FROM priced WHERE price = 1.000000000000000000001 ORDER BY v <-> '[0]' LIMIT 1;
 RESET enable_sort;
 
+-- A date beyond the range of timestamps is greater than all finite ones, in any time zone.
+INSERT INTO t (id, d, v) VALUES (4001, '294276-12-31', test_vector(1, 8)),
+	(4002, '294277-01-01', test_vector(2, 8)), (4003, '294277-01-02', test_vector(3, 8));
+CREATE INDEX t_idx ON t USING ivfflat (d, v);
+SET timezone = 'Asia/Tokyo';
+SELECT count(*), string_agg(condition || ': ' || fault(condition), '; ') AS faults
+FROM unnest('{=,<,<=,>,>=}'::text[]) op, unnest('{14:59,15:00,23:00}'::text[]) hour,
+	format('d %s %L::timestamptz', op, '294276-12-31 ' || hour || '+00') condition;
+DROP INDEX t_idx;
+
+-- Strings count as 9 bytes, although they take more. Only they need format 11.
+CREATE INDEX t_idx ON t USING ivfflat (s, c, dom, lower(s), upper(s), lower(c), upper(c), v);
+CREATE INDEX t_words ON t USING inverted (s, c, dom, lower(s), upper(s), lower(c), upper(c),
+	to_tsvector('simple', left(s, 20)));
+CREATE INDEX t_numbers ON t USING ivfflat (i4, v);
+SELECT index, format_version, heap_rows
+FROM unnest('{t_idx,t_words,t_numbers}'::regclass[]) index, hnswc_stats(index),
+	hnswc_check(index, true);
+SELECT fault($$s = 'name 3' AND c = 'c1' AND upper(c) = 'C1'$$);
+DROP INDEX t_idx, t_words, t_numbers;
+
 -- What is refused.
 CREATE INDEX ON t USING ivfflat (u, u, u, tz, v);
 CREATE INDEX ON t USING ivfflat (u, u, u, u, v);

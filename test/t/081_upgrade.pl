@@ -6,6 +6,7 @@ use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
 use Config;
+use Digest::SHA qw(sha256);
 use HnswTest;
 use IO::Uncompress::Gunzip qw(gunzip $GunzipError);
 use PostgreSQL::Test::Cluster;
@@ -72,6 +73,19 @@ foreach my $table (@older, @newer)
 	$contents{ path_of("${table}_idx") } = $pages;
 }
 
+# Format 10 has the same layout for this key as format 11, but its hashes may include the padding.
+my $has_icu = sql(q{SELECT count(*) FROM pg_collation WHERE collname = 'en-x-icu'});
+if ($has_icu)
+{
+	sql(q{CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+		CREATE TABLE padded (id int, org char(8) COLLATE ci, v vector(1));
+		INSERT INTO padded SELECT i, 'org' || i % 5, ARRAY[i] FROM generate_series(1, 50) i;
+		CREATE INDEX padded_idx ON padded USING ivfflat (org, v); CHECKPOINT});
+	my $path = path_of('padded_idx');
+	$contents{$path} = slurp_file($path);
+	substr($contents{$path}, 28, 4) = pack('L', 10);
+}
+
 # The transaction ids in the files, those of free slots, must be in the past.
 sql('DO $$ BEGIN WHILE txid_current() < 5000 LOOP COMMIT; END LOOP; END $$');
 $node->stop;
@@ -132,6 +146,32 @@ foreach my $name (@fixtures)
 	is(sql("SELECT format_version FROM hnswc_stats('${name}_idx')"),
 		$versions{$name}, "$name: they keep the format");
 }
+
+SKIP:
+{
+	skip 'the server has no ICU', 3 unless $has_icu;
+	my $search = q{SET enable_seqscan = off;
+		SELECT id FROM padded WHERE org = 'ORG2' ORDER BY v <-> '[0]' LIMIT 1};
+	is(stats('padded'), '0|t|t|Run', 'padded keys: hnswc_stats() recommends REINDEX');
+	like(messages($search), qr/"padded_idx" is not in use/, 'padded keys: a search warns');
+	is(sql("REINDEX INDEX padded_idx; $search; SELECT index FROM hnswc_last_scan()"),
+		"2\npadded_idx", 'padded keys: the new index is searched');
+}
+
+# Anyone can find a string with the hash of another tenant's, but not one with its digest.
+sql(q{CREATE ROLE tenant; GRANT SELECT ON inverted_hashes TO tenant;
+	ALTER TABLE inverted_hashes ENABLE ROW LEVEL SECURITY;
+	CREATE POLICY own ON inverted_hashes USING (tag = 'b' AND tenant::char(3) = '1')});
+my $as_tenant = q{SET ROLE tenant; SET enable_seqscan = off; EXPLAIN SELECT id FROM inverted_hashes
+	ORDER BY v <#> bm25_query('inverted_hashes', 'simple', 'w10') LIMIT 1};
+my $advice = q{SELECT format_version, reindex, advice FROM hnswc_indexes()
+	WHERE index = 'inverted_hashes_idx'::regclass};
+unlike(sql($as_tenant), qr/hashes_idx/, 'hashed keys: a tenant does not get the index');
+like(sql($advice), qr/^10\|t\|Run REINDEX .* row-level security/, 'hashed keys: there is advice');
+is(sql("REINDEX INDEX inverted_hashes_idx; $advice"), '11|f|', 'hashed keys: a REINDEX ends it');
+like(sql($as_tenant), qr/hashes_idx/, 'hashed keys: a tenant gets the new index');
+ok(index(pages_in("11/${_}_digests.index"), "\0" . substr(sha256('b'), 0, 16)) > 0,
+	"$_: a string key is the beginning of its SHA-256") foreach qw(ivfflat inverted);
 
 # Earlier formats keep their one centroid, so rows of another model need a REINDEX.
 foreach my $name (qw(hnsw_8_bits hnsw_untrained))

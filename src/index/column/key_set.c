@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "index/column/key_set.h"
+#include "index/state.h"
 #include "miscadmin.h"
 #include "port/pg_bitutils.h"
 #include "port/pg_bswap.h"
@@ -147,7 +148,7 @@ key_set_create(Relation index, const ScanKeyData *keys, int nkeys)
 	const OrderedColumns *columns = &set->columns;
 
 	/* not from a cached state, because ALTER TABLE can widen a numeric and keep the file */
-	ordered_key_open(index, &set->columns);
+	ordered_key_open(index, state_get(index)->version, &set->columns);
 	for (int i = 0; i < columns->n; i++)
 		set->lists[i] = whole_list(&columns->columns[i], true, true);
 	for (const ScanKeyData *key = keys; key < keys + nkeys; key++)

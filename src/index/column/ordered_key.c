@@ -1,17 +1,21 @@
 /*
  * ordered_key.c: converts values to the bytes of ordered keys; see ordered_key.h.
  *
- * Except for a UUID, a value is first converted to an integer that sorts like it, its number.
+ * Except for UUIDs and digests, a value is first converted to an integer that sorts like it, its
+ * number.
  */
 #include "postgres.h"
 
 #include <float.h>
 
 #include "catalog/pg_type.h"
+#include "common/cryptohash.h"
 #include "common/int.h"
+#include "common/sha2.h"
 #include "compat.h"
 #include "index/column/element.h"
 #include "index/column/ordered_key.h"
+#include "index/format.h"
 #include "port/pg_bswap.h"
 #include "utils/builtins.h"
 #include "utils/date.h"
@@ -22,6 +26,12 @@
 
 /* The offset of a time zone, in seconds, is less than half of this. */
 #define ZONE_RANGE (1 << 17)
+
+/* Bytes of a string's SHA-256 that a key has. */
+#define DIGEST_SIZE (ORDERED_COLUMN_MAX_SIZE - 1)
+
+/* The first date that is beyond the range of timestamps. */
+#define END_DATE (TIMESTAMP_END_JULIAN - POSTGRES_EPOCH_JDATE)
 
 /*
  * The place of a value among the numbers of a column. `first` is the least number that may not be
@@ -35,7 +45,13 @@ typedef struct Place
 	bool is_certain; /* "may" can be left out above */
 } Place;
 
-/* Returns the size of a type's values in a key, or 0 if it is not supported. */
+static bool
+is_string(Oid type)
+{
+	return type == TEXTOID || type == BPCHAROID;
+}
+
+/* Returns the size of a type's values in a key without digests, or 0 if it is not supported. */
 static int
 value_size(Oid type)
 {
@@ -92,14 +108,25 @@ survives_float8(Datum value)
 	return DatumGetBool(DirectFunctionCall2(numeric_eq, value, rounded));
 }
 
-void
-ordered_key_open(Relation index, OrderedColumns *columns)
+/* Returns true if a key column has strings that are equal only if their bytes are. */
+static bool
+is_deterministic_string(Relation index, int column)
 {
+	return is_string(index->rd_opcintype[column]) &&
+		   get_collation_isdeterministic(index->rd_indcollation[column]);
+}
+
+void
+ordered_key_open(Relation index, uint32 version, OrderedColumns *columns)
+{
+	int counted = 0; /* bytes that count for ORDERED_KEY_LIMIT */
+
 	columns->n = element_column(index);
 	columns->size = 0;
 	for (int i = 0; i < columns->n; i++)
 	{
 		Oid type = index->rd_opcintype[i];
+		bool has_digests = version >= VERSION_STRING_DIGESTS && is_deterministic_string(index, i);
 
 		/* a superuser may have created the operator class */
 		if (value_size(type) == 0)
@@ -107,24 +134,62 @@ ordered_key_open(Relation index, OrderedColumns *columns)
 							errmsg("type %s is not supported for key columns of index \"%s\"",
 								   format_type_be(type), RelationGetRelationName(index)),
 							errhint("Index an expression that casts the column to text.")));
-		columns->columns[i] = (OrderedColumn){type, index->rd_indcollation[i],
-											  (uint8) columns->size, 1 + value_size(type)};
-		columns->columns[i].is_short_numeric =
-			type == NUMERICOID && is_short_numeric(TupleDescAttr(RelationGetDescr(index), i));
+		columns->columns[i] = (OrderedColumn){
+			.type = type,
+			.collation = index->rd_indcollation[i],
+			.offset = (uint8) columns->size,
+			.size = 1 + (has_digests ? DIGEST_SIZE : value_size(type)),
+			.is_short_numeric =
+				type == NUMERICOID && is_short_numeric(TupleDescAttr(RelationGetDescr(index), i)),
+			.has_digests = has_digests};
 		columns->size += columns->columns[i].size;
+		counted += 1 + value_size(type);
 	}
-	if (columns->size > ORDERED_KEY_MAX_SIZE)
+	if (counted > ORDERED_KEY_LIMIT)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("key columns of index \"%s\" require %d bytes, but the maximum is %d",
-						RelationGetRelationName(index), columns->size, ORDERED_KEY_MAX_SIZE),
+						RelationGetRelationName(index), counted, ORDERED_KEY_LIMIT),
 				 errdetail("A uuid takes 17 bytes, and other types take at most 9."),
 				 errhint("Leave out columns that queries rarely filter by.")));
+	Assert(columns->size <= ORDERED_KEY_MAX_SIZE);
+}
+
+bool
+ordered_key_may_hash_padding(Relation index)
+{
+	for (int i = 0; i < element_column(index); i++)
+		if (index->rd_opcintype[i] == BPCHAROID && !is_deterministic_string(index, i))
+			return true;
+	return false;
+}
+
+uint32
+ordered_key_version(Relation index)
+{
+	for (int i = 0; i < element_column(index); i++)
+		if (index->rd_opcintype[i] == BPCHAROID || is_deterministic_string(index, i))
+			return VERSION_STRING_DIGESTS;
+	return element_column(index) > 0 ? VERSION_ORDERED_KEYS : HNSWC_MIN_VERSION;
+}
+
+bool
+ordered_key_separates(Relation index, uint32 version)
+{
+	OrderedColumns keys;
+
+	ordered_key_open(index, version, &keys);
+	for (const OrderedColumn *column = keys.columns; column < keys.columns + keys.n; column++)
+		if (is_string(column->type) ? !column->has_digests
+									: column->type == NUMERICOID && !column->is_short_numeric)
+			return false;
+	return true;
 }
 
 void
-ordered_key_check_types(Relation index)
+ordered_key_check_columns(Relation index)
 {
+	ordered_key_open(index, HNSWC_VERSION, &(OrderedColumns){0});
 	for (int i = 0; i < element_column(index); i++)
 	{
 		const FormData_pg_attribute *column = TupleDescAttr(RelationGetDescr(index), i);
@@ -140,6 +205,29 @@ ordered_key_check_types(Relation index)
 					 errhint("Index an expression such as lower(column::text), and use the same "
 							 "expression in queries.")));
 	}
+}
+
+/* Returns a string as a text. The trailing blanks of a char(n) are not a part of its value. */
+static Datum
+text_of(Oid type, Datum value)
+{
+	return type == BPCHAROID ? DirectFunctionCall1(rtrim1, value) : value;
+}
+
+static void
+write_digest(Oid type, Datum value, uint8 *to)
+{
+	const text *string = DatumGetTextPP(text_of(type, value));
+	pg_cryptohash_ctx *hash = pg_cryptohash_create(PG_SHA256);
+	uint8 digest[PG_SHA256_DIGEST_LENGTH];
+
+	if (pg_cryptohash_init(hash) < 0 ||
+		pg_cryptohash_update(hash, (const uint8 *) VARDATA_ANY(string), VARSIZE_ANY_EXHDR(string)) <
+			0 ||
+		pg_cryptohash_final(hash, digest, sizeof(digest)) < 0)
+		elog(ERROR, "could not compute SHA-256 of a key: %s", pg_cryptohash_error(hash));
+	pg_cryptohash_free(hash);
+	memcpy(to, digest, DIGEST_SIZE);
 }
 
 /* Returns the number of a value. Integers of all widths have the same numbers, as do floats. */
@@ -173,9 +261,8 @@ number_of(Oid type, Oid collation, Datum value)
 		}
 		case TEXTOID:
 		case BPCHAROID:
-			return DatumGetInt64(
-				DirectFunctionCall2Coll(type == TEXTOID ? hashtextextended : hashbpcharextended,
-										collation, value, Int64GetDatum(0)));
+			return DatumGetInt64(DirectFunctionCall2Coll(hashtextextended, collation,
+														 text_of(type, value), Int64GetDatum(0)));
 		default:
 			return DatumGetInt64(value);
 	}
@@ -205,6 +292,8 @@ write_value(const OrderedColumn *column, Datum value, uint8 *to)
 	*to = 0;
 	if (column->type == UUIDOID)
 		memcpy(to + 1, DatumGetUUIDP(value)->data, UUID_LEN);
+	else if (column->has_digests)
+		write_digest(column->type, value, to + 1);
 	else
 		write_number(column, number_of(column->type, column->collation, value), to);
 }
@@ -278,8 +367,10 @@ place_in_time(Oid column, Oid type, int64 number)
 	}
 	if (type == TIMESTAMPTZOID || column == TIMESTAMPTZOID)
 		place = shift_zone(number, type == TIMESTAMPTZOID ? 1 : -1);
+	/* in any time zone, the dates from END_DATE on are greater than all finite timestamps */
 	if (column == DATEOID)
-		place = (Place){day_of(place.first - 1) + 1, day_of(place.last), place.is_certain};
+		place = (Place){Min(day_of(place.first - 1) + 1, END_DATE),
+						Min(day_of(place.last), END_DATE - 1), place.is_certain};
 	return place;
 }
 
@@ -290,7 +381,7 @@ place_of(const OrderedColumn *column, Oid type, Datum value)
 
 	if (type != column->type && (type == DATEOID || type == TIMESTAMPOID || type == TIMESTAMPTZOID))
 		return place_in_time(column->type, type, number);
-	return (Place){number, number, type != NUMERICOID && type != TEXTOID && type != BPCHAROID};
+	return (Place){number, number, type != NUMERICOID && !is_string(type)};
 }
 
 bool
@@ -301,11 +392,12 @@ ordered_key_range(const OrderedColumn *column, StrategyNumber strategy, Oid type
 	int64 from = PG_INT64_MIN;
 	int64 to = PG_INT64_MAX;
 
-	if (column->type == UUIDOID)
+	if (column->type == UUIDOID || column->has_digests)
 	{
 		Assert(strategy == HNSWC_EQUAL_STRATEGY);
 		write_value(column, value, first);
-		write_value(column, value, last);
+		memcpy(last, first, column->size);
+		*is_lossy |= column->has_digests;
 		return true;
 	}
 	/* a longer value would be rounded to the key of other rows */

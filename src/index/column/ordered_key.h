@@ -7,8 +7,10 @@
  * 0 for a value and 1 for null. The value follows, with its most significant byte first; a null
  * has zeros. docs/FORMAT.md lists the forms of the types.
  *
- * Two forms are lossy: a string is stored as a hash of 64 bits, and a numeric as the nearest
- * float8. The executor has to recheck conditions on such columns (key_set.h).
+ * Strings and numerics are lossy, so the executor has to recheck conditions on them (key_set.h). A
+ * numeric is stored as the nearest float8. A string is stored as a digest, which is a part of its
+ * SHA-256. With a nondeterministic collation, or before VERSION_STRING_DIGESTS, it is stored as
+ * PostgreSQL's hash of 64 bits instead, for which anyone can find collisions.
  */
 #ifndef HNSWC_ORDERED_KEY_H
 #define HNSWC_ORDERED_KEY_H
@@ -20,8 +22,10 @@
 #include "access/stratnum.h"
 #include "utils/rel.h"
 
-/* Maximum size of a key, in bytes. Three UUIDs and a timestamp fit. */
-#define ORDERED_KEY_MAX_SIZE 64
+/* Maximum size of a key with hashes for its strings, in bytes. Three UUIDs and a timestamp fit. */
+#define ORDERED_KEY_LIMIT 64
+/* Maximum size of a key. The limit allows seven strings, and a digest takes 8 bytes more. */
+#define ORDERED_KEY_MAX_SIZE (ORDERED_KEY_LIMIT + 7 * 8)
 
 /* Maximum size of a column, with its null byte. */
 #define ORDERED_COLUMN_MAX_SIZE 17
@@ -39,6 +43,7 @@ typedef struct OrderedColumn
 	uint8 offset;          /* of its null byte in a key */
 	uint8 size;            /* with its null byte */
 	bool is_short_numeric; /* each of its values has a float8 of its own */
+	bool has_digests;
 } OrderedColumn;
 
 /* The columns of an index before its vector. */
@@ -50,15 +55,28 @@ typedef struct OrderedColumns
 } OrderedColumns;
 
 /*
- * Describes the key columns of an index, which may have none. Raises an error if a type is not
- * supported, or if the keys would be too large.
+ * Describes the key columns of an index, which may have none, in a file of this format version.
+ * Raises an error if a type is not supported, or if the keys would be too large.
  */
-extern void ordered_key_open(Relation index, OrderedColumns *columns);
+extern void ordered_key_open(Relation index, uint32 version, OrderedColumns *columns);
 /*
- * For a build: raises an error if a key column has the class of another type, whose operators its
- * queries would not use. PostgreSQL gives citext the class of text, for example.
+ * For a build: raises the errors of ordered_key_open(), and one if a key column has the class of
+ * another type, whose operators its queries would not use. PostgreSQL gives citext the class of
+ * text, for example.
  */
-extern void ordered_key_check_types(Relation index);
+extern void ordered_key_check_columns(Relation index);
+/* Returns the least format version that has the keys of a new build of an index. */
+extern uint32 ordered_key_version(Relation index);
+/*
+ * Returns true if an index has a char(n) key with a nondeterministic collation. Before
+ * VERSION_STRING_DIGESTS, PostgreSQL 15 includes the padding in the hashes of such a key.
+ */
+extern bool ordered_key_may_hash_padding(Relation index);
+/*
+ * Returns true if, in a file of this version, nobody can choose other values that have the key of a
+ * given row.
+ */
+extern bool ordered_key_separates(Relation index, uint32 version);
 /*
  * Writes the key of a row, columns->size bytes. `values` and `isnull` are those of the index's
  * columns. May allocate in the current context.
