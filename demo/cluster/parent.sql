@@ -14,7 +14,7 @@ CREATE SERVER shard%1$s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (
 	host '%2$s/shard%1$s,%2$s/standby%1$s', port '5432,5432', target_session_attrs 'read-write',
 	dbname 'postgres', connect_timeout '2', extensions 'hnswc', async_capable 'true', parallel_commit 'true', batch_size '100');
 CREATE USER MAPPING FOR CURRENT_USER SERVER shard%1$s;
-$server$, i, :'base') FROM generate_series(1, :shards + 1) i \gexec
+$server$, i, :'base') FROM generate_series(1, :shards) i \gexec
 
 SELECT format($partition$
 CREATE FOREIGN TABLE items_%1$s PARTITION OF items FOR VALUES WITH (MODULUS %2$s, REMAINDER %3$s)
