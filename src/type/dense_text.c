@@ -27,6 +27,8 @@ static const char *const hints[] = {
 	[PARSE_ENDS_EARLY] = "The text ends early. It may have been truncated, as in a spreadsheet's "
 						 "cell of 32,767 characters, or split at a delimiter because it was not "
 						 "quoted. A complete vector is recognized by its closing bracket.",
+	[PARSE_HEADER] = "The text seems to be a header line with the numbers of columns. Skip it with "
+					 "the option HEADER of COPY. If it is a vector, put it in brackets.",
 	[PARSE_SEPARATOR] = "Separate all elements by commas, or all by white space.",
 	[PARSE_SEVERAL_VECTORS] = "The text has more than one vector. Store each in a row of its own, "
 							  "or use an array of vectors.",

@@ -18,6 +18,9 @@
 /* Characters of a spreadsheet's cell. Without an enclosure, only this length shows a truncation. */
 #define CELL_LENGTH 32767
 
+/* From this number of elements on, "0,1,2,..." is the header that pandas writes for a matrix. */
+#define MIN_HEADER_COLUMNS 8
+
 #define DIGITS "0123456789"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
@@ -292,6 +295,17 @@ find_decimal_comma(const Reader *reader, const char *text)
 	return evidence != NULL && !has_decimal_point(text) ? evidence : NULL;
 }
 
+/* Returns true if the numbers of a valid text count up from 0, and are written as integers. */
+static bool
+is_header(const Reader *reader, const char *text)
+{
+	for (int i = 0; i < reader->result.dim; i++)
+		if (reader->x[i] != (float) i)
+			return false;
+	return reader->result.dim >= MIN_HEADER_COLUMNS && !reader->has_enclosure &&
+		   strpbrk(text, ".(") == NULL;
+}
+
 /* Returns the most likely cause of the syntax error that the reader has recorded. */
 static ParseStatus
 find_cause(const Reader *reader, const char *text)
@@ -341,6 +355,8 @@ parse_vector(const char *text, ParseLimits limits, float *x)
 		fail(&reader, PARSE_SINGLE_NUMBER, reader.first);
 	else if (!reader.has_enclosure && length == CELL_LENGTH)
 		fail(&reader, PARSE_ENDS_EARLY, text + length);
+	else if (is_header(&reader, text))
+		fail(&reader, PARSE_HEADER, reader.first);
 	else if ((at = find_decimal_comma(&reader, text)) != NULL)
 		fail(&reader, PARSE_DECIMAL_COMMA, at);
 	else if (reader.bad_element != NULL)

@@ -11,7 +11,7 @@
  * White space may surround each item. An item is a vector if it contains an enclosure, which is a
  * pair of brackets, braces or parentheses around a list. Otherwise it is a number. A list has
  * either numbers or a single vector. Outside of all enclosures, a list needs at least two numbers,
- * and quotes may contain such a list.
+ * must not be the column numbers 0,1,2,... of a file's header, and may be in quotes.
  *
  * This is plain C without PostgreSQL, so it can be fuzzed on its own.
  */
@@ -36,6 +36,7 @@ typedef enum ParseStatus
 	PARSE_DECIMAL_COMMA,
 	PARSE_ELLIPSIS,
 	PARSE_ENDS_EARLY,
+	PARSE_HEADER,
 	PARSE_SEPARATOR,
 	PARSE_SEVERAL_VECTORS,
 	PARSE_SINGLE_NUMBER,

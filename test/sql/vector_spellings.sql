@@ -69,6 +69,11 @@ SELECT reading('[1,-2,3,4]', 'vector(2)'), reading('[0.5,2,3,4]', 'vector(2)'),
 SELECT readings('[-0,5]', '[0,0,10]', '[1,1e-05]', '[001,020,300]', '[-01,02]', '[1,-02]',
 	'[0.5,0125]', '[1 02]', '[1,2, 3,4]');
 
+-- The header line of a file is not a vector.
+SELECT '0,1,2,3,4,5,6,7'::vector;
+SELECT readings(E'0\t1\t2\t3\t4\t5\t6\t7\r\n', '[0,1,2,3,4,5,6,7]', '0,1,2,3,4,5,6',
+	'0,1,2,3,4,5,6,8', '0.0,1.0,2.0,3.0,4.0,5.0,6.0,7.0');
+
 -- An error shows the text around it, in whole characters.
 SELECT ('[' || repeat('0.125,', 1000) || 'None,' || repeat('0.25,', 1000) || '1]')::vector;
 SELECT left('[' || repeat('0.123456789,', 3000), 32767)::vector;

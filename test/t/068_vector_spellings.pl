@@ -109,5 +109,40 @@ foreach my $type (sort keys %elements)
 	is(misread($type, @cut), '', "$type: a text that is cut off is refused");
 	is(misread($type, @with_commas), '', "$type: decimal commas are refused");
 }
+
+# The statements of the upgrade guide concern exactly the texts that are refused.
+my $guide = slurp_file("$FindBin::RealBin/../../docs/UPGRADING.md");
+my ($find_headers, $correct) = $guide =~ /^((?:SELECT \* FROM|UPDATE) t .*?;)$/gms;
+$node->safe_psql(
+	'postgres', q{
+	CREATE FUNCTION is_refused(input text) RETURNS bool LANGUAGE plpgsql AS $$
+	BEGIN
+		RETURN input::vector IS NULL;
+	EXCEPTION WHEN invalid_text_representation THEN
+		RETURN true;
+	END $$;
+	CREATE VIEW numbers AS
+		SELECT unnest('{0,00,7,007,-07,+00," 010",10,0.123456789012,01e2,05.}'::text[]) AS n;
+	CREATE TABLE t AS SELECT c, c AS old, ARRAY[a.n, b.n, d.n]::real[]::vector AS meant
+		FROM numbers a, numbers b, numbers d, format('[%s,%s,%s]', a.n, b.n, d.n) c});
+is( $node->safe_psql(
+		'postgres', qq{$correct
+		SELECT bool_or(c <> old), bool_and((c <> old) = is_refused(old) AND c::vector = meant)
+		FROM t}),
+	't|t',
+	'the upgrade step changes only refused texts, and not their values');
+is( $node->safe_psql(
+		'postgres', qq{
+		TRUNCATE t;
+		INSERT INTO t
+			SELECT format(form, array_to_string(ARRAY(SELECT generate_series(a, b)), comma))
+			FROM unnest('{%s,[%s],(%s),"{%s}",%s.,"\\"%s\\""}'::text[]) form,
+				generate_series(0, 1) a, generate_series(6, 11) b,
+				unnest(ARRAY[',', ', ', E'\\t']) comma;
+		CREATE VIEW headers AS $find_headers
+		SELECT count(*), bool_and(is_refused(c) = (c IN (SELECT c FROM headers)))
+		FROM t WHERE is_refused(c) OR c IN (SELECT c FROM headers)}),
+	'30|t',
+	'the upgrade step finds the header lines, which are refused');
 $node->stop;
 done_testing();
