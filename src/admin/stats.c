@@ -12,6 +12,7 @@
 #include "access/genam.h"
 #include "access/relation.h"
 #include "access/tableam.h"
+#include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/index.h"
 #include "admin/admin.h"
@@ -21,6 +22,7 @@
 #include "miscadmin.h"
 #include "quantize/metric.h"
 #include "query/expression.h"
+#include "query/subtransaction.h"
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
@@ -110,6 +112,23 @@ stats_advise_reindex(IndexStats *stats, const char *reason)
 	stats->needs_reindex = true;
 }
 
+static void
+check_columns(void *index)
+{
+	options_column_params(index, &(IndexParams){0});
+}
+
+/* Replaces any advice if an index cannot be rebuilt, which ALTER TABLE allowed before 1.4.0. */
+static void
+advise_if_unbuildable(IndexStats *stats, Relation index)
+{
+	if (IsInParallelMode() || subtransaction_try(check_columns, index))
+		return;
+	stats->needs_reindex = false;
+	stats->advice = "Replace the index. The type of a column has changed, so that REINDEX, "
+					"TRUNCATE and the restore of a dump fail. The error of REINDEX has a hint.";
+}
+
 /* Adds the details that all kinds of index have. */
 static void
 add_common_details(IndexStats *stats, Relation index)
@@ -181,6 +200,7 @@ add_counts(ResultRow *row, Relation index, bool exact, const IndexTarget *target
 		stats_advise_reindex(&stats,
 							 "Null or zero vectors that have since been removed from the table "
 							 "still prevent queries in descending order from using the index.");
+	advise_if_unbuildable(&stats, index);
 	add_common_details(&stats, index);
 	row_add(row, Int32GetDatum((int32) version));
 	row_add(row, Int64GetDatum((int64) rint(stats.rows)));

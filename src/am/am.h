@@ -148,6 +148,8 @@ extern int options_bits(const IndexOptions *options, const CodeSpec *spec);
  * Raises an error if there can be no such index.
  */
 extern void options_params(Relation index, IndexParams *params);
+/* Like options_params(), but only for what follows from the operator class and the columns. */
+extern void options_column_params(Relation index, IndexParams *params);
 struct ElementType;
 
 /* Adds the options that all kinds have. */
@@ -176,8 +178,11 @@ extern void options_check_params(Relation index, const IndexParams *params);
 /* Raises an error if an index could not be built with these options. */
 typedef void (*OptionsCheck)(Relation index, const IndexOptions *options);
 
-/* Makes ALTER INDEX call `check` with the new options of our indexes. */
-extern void alter_init(OptionsCheck check);
+/* Raises an error if an index could not be built. */
+typedef void (*BuildCheck)(Relation index, IndexParams *params);
+
+/* Makes ALTER INDEX check the new options of our indexes, and ALTER TABLE those that it keeps. */
+extern void alter_init(OptionsCheck options_check, BuildCheck build_check);
 
 /* am_build.c */
 

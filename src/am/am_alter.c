@@ -1,19 +1,26 @@
 /*
- * am_alter.c: makes ALTER INDEX reject options with which the index could not be rebuilt.
+ * am_alter.c: makes ALTER INDEX and ALTER TABLE reject changes after which an index could not be
+ * rebuilt.
  *
  * Otherwise REINDEX, TRUNCATE, VACUUM FULL and the restore of a dump would fail later. Whether
  * options are valid depends on the indexed column, but PostgreSQL does not tell amoptions which
  * index they are for. So they are checked in the object access hook, after ALTER INDEX has written
  * them to pg_class. Its call of amoptions has loaded this library by then.
+ *
+ * If a column's new type has the same operator class, ALTER TABLE creates the index again with its
+ * old file, and does not call ambuild. The same hook makes the checks of a build then.
  */
 #include "postgres.h"
 
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "am/am.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_class.h"
+#include "commands/defrem.h"
+#include "storage/bufmgr.h"
 #include "utils/datum.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -21,6 +28,7 @@
 
 static object_access_hook_type previous_hook = NULL;
 static OptionsCheck check_options;
+static BuildCheck check_build;
 
 /*
  * Returns a copy of a relation's reloptions, or 0 if it has none. With SnapshotSelf, these are the
@@ -55,16 +63,13 @@ read_reloptions(Oid relation, Snapshot snapshot)
 }
 
 static void
-check_altered(ObjectAccessType access, Oid class, Oid object, int column, void *arg)
+check_altered(Oid object)
 {
 	Datum before;
 	Datum after;
 	Relation index;
 
-	if (previous_hook != NULL)
-		previous_hook(access, class, object, column, arg);
-	if (access != OAT_POST_ALTER || class != RelationRelationId || column != 0 ||
-		get_rel_relkind(object) != RELKIND_INDEX)
+	if (get_rel_relkind(object) != RELKIND_INDEX)
 		return;
 	before = read_reloptions(object, NULL);
 	after = read_reloptions(object, SnapshotSelf);
@@ -78,10 +83,58 @@ check_altered(ObjectAccessType access, Oid class, Oid object, int column, void *
 	index_close(index, NoLock);
 }
 
-void
-alter_init(OptionsCheck check)
+/* An error context callback. The hint of a build would be wrong for a change of the column. */
+static void
+explain_kept_index(void *index)
 {
-	check_options = check;
+	errcontext("checking index \"%s\" for the new type", RelationGetRelationName((Relation) index));
+	if (geterrcode() != ERRCODE_WARNING)
+		errhint("Drop index \"%s\" first, because it could not be rebuilt or restored.",
+				RelationGetRelationName((Relation) index));
+}
+
+static void
+check_created(Oid object)
+{
+	/* the creator has the relation open, but its catalog rows are not visible yet */
+	Relation relation = RelationIdGetRelation(object);
+
+	if (relation == NULL)
+		return;
+	if (relation->rd_rel->relkind == RELKIND_INDEX &&
+		kind_by_name(get_am_name(relation->rd_rel->relam)) != NULL &&
+		RelationGetNumberOfBlocks(relation) > 0)
+	{
+		ErrorContextCallback context = {error_context_stack, explain_kept_index, relation};
+
+		/* as index_create() does next */
+		CommandCounterIncrement();
+		error_context_stack = &context;
+		if (kind_of(relation) != NULL)
+			check_build(relation, &(IndexParams){0});
+		error_context_stack = context.previous;
+	}
+	RelationClose(relation);
+}
+
+static void
+check_object(ObjectAccessType access, Oid class, Oid object, int column, void *arg)
+{
+	if (previous_hook != NULL)
+		previous_hook(access, class, object, column, arg);
+	if (class != RelationRelationId || column != 0)
+		return;
+	if (access == OAT_POST_ALTER)
+		check_altered(object);
+	else if (access == OAT_POST_CREATE && ((ObjectAccessPostCreate *) arg)->is_internal)
+		check_created(object);
+}
+
+void
+alter_init(OptionsCheck options_check, BuildCheck build_check)
+{
+	check_options = options_check;
+	check_build = build_check;
 	previous_hook = object_access_hook;
-	object_access_hook = check_altered;
+	object_access_hook = check_object;
 }

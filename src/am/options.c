@@ -148,7 +148,7 @@ options_check_params(Relation index, const IndexParams *params)
 	int dims = declared_dims(index, type);
 	IndexParams column;
 
-	/* ALTER TABLE may have removed the declared number of dimensions, and kept the index */
+	/* before release 1.4.0, ALTER TABLE could remove the declared dimensions and keep the index */
 	if (dims < 0)
 		dims = params->spec.dims;
 	column_params(index, type, dims, &column);
@@ -198,7 +198,7 @@ is_table_cheap(Relation index, int dims)
 }
 
 void
-options_params(Relation index, IndexParams *params)
+options_column_params(Relation index, IndexParams *params)
 {
 	const ElementType *type;
 
@@ -208,8 +208,14 @@ options_params(Relation index, IndexParams *params)
 	if (!key_columns_are_hashed(index))
 		ordered_key_check_columns(index);
 	column_params(index, type, column_dims(index, type), params);
-	params->kind->choose_params(options_of(index), type, is_table_cheap(index, params->spec.dims),
-								params);
+}
+
+void
+options_params(Relation index, IndexParams *params)
+{
+	options_column_params(index, params);
+	params->kind->choose_params(options_of(index), element_type(index, 0),
+								is_table_cheap(index, params->spec.dims), params);
 }
 
 /* Raises the error that options_params() would raise if the index had these options. */
@@ -219,7 +225,7 @@ check_options(Relation index, const IndexOptions *options)
 	const ElementType *type = element_type(index, 0);
 	IndexParams params;
 
-	/* ALTER TABLE may have removed the declared number of dimensions, and kept the index */
+	/* the column may have lost its dimensions; see options_check_params() */
 	column_params(index, type, Max(declared_dims(index, type), 1), &params);
 	params.kind->choose_params(options, type, true, &params);
 }
@@ -237,5 +243,5 @@ options_init(const IndexKind *const *kinds)
 		defaults = lappend(defaults, kinds[i]->options((Datum) 0, false));
 	}
 	MemoryContextSwitchTo(old);
-	alter_init(check_options);
+	alter_init(check_options, options_params);
 }

@@ -21,9 +21,31 @@ TRUNCATE t;
 -- Neither other kinds of index nor a column without dimensions are obstacles.
 CREATE INDEX b ON t (v);
 ALTER INDEX b SET (fillfactor = 50);
-ALTER TABLE t ALTER v TYPE vector;
+-- Releases before 1.4.0 let ALTER TABLE remove the dimensions.
+UPDATE pg_attribute SET atttypmod = -1 WHERE attrelid IN ('t'::regclass, 'j'::regclass)
+	AND attname = 'v';
 ALTER INDEX j SET (ef_search = 10);
+SELECT reindex, advice FROM hnswc_indexes() WHERE index = 'j'::regclass;
+SELECT reindex, advice FROM hnswc_stats('j');
 DROP TABLE t;
+
+-- ALTER TABLE keeps an index's file only if it could build the index.
+CREATE DOMAIN label AS text;
+CREATE TABLE t (k varchar(5), v vector(3));
+INSERT INTO t VALUES ('a', '[1,2,3]');
+CREATE INDEX i ON t USING ivfflat (k, v vector_l2_ops);
+SELECT pg_relation_filenode('i') AS file \gset
+ALTER TABLE t ALTER k TYPE varchar(9);
+ALTER TABLE t ALTER k TYPE label;
+SELECT pg_relation_filenode('i') = :file AS is_kept;
+ALTER TABLE t ALTER v TYPE vector;
+CREATE EXTENSION citext;
+ALTER TABLE t ALTER k TYPE citext;
+TRUNCATE t;
+SELECT advice FROM hnswc_stats('i');
+DROP TABLE t;
+DROP DOMAIN label;
+DROP EXTENSION citext;
 
 -- Returns the numbers of accepted and rejected options. Raises an error unless ALTER INDEX and
 -- CREATE INDEX, which restores a dump, decide alike, and an altered index can be rebuilt.

@@ -98,8 +98,8 @@ INSERT INTO wide (v) VALUES ('[1,2,3]');
 UPDATE pg_attribute SET atttypmod = 2 WHERE attrelid = 'wide'::regclass AND attname = 'v';
 CREATE INDEX ON wide USING hnsw (v vector_l2_ops);
 DROP TABLE wide;
--- ALTER TABLE can remove the declared number of dimensions. It keeps the index, which works as
--- before.
+-- Releases before 1.4.0 let ALTER TABLE remove the declared number of dimensions, and kept the
+-- index. It works as before.
 CREATE TABLE undeclared (id int, v vector(3), short sparsevec(100), long sparsevec(5000));
 INSERT INTO undeclared SELECT i, ARRAY[i, i % 7, 1]::vector,
 	format('{1:%s,2:%s,99:1}/100', i, i % 7)::sparsevec,
@@ -107,7 +107,7 @@ INSERT INTO undeclared SELECT i, ARRAY[i, i % 7, 1]::vector,
 CREATE INDEX undeclared_v ON undeclared USING hnsw (v vector_l2_ops);
 CREATE INDEX undeclared_short ON undeclared USING hnsw (short sparsevec_l2_ops);
 CREATE INDEX undeclared_long ON undeclared USING hnsw (long sparsevec_l2_ops);
-ALTER TABLE undeclared ALTER v TYPE vector, ALTER short TYPE sparsevec, ALTER long TYPE sparsevec;
+UPDATE pg_attribute SET atttypmod = -1 WHERE attrelid::regclass::text LIKE 'undeclared%';
 \c -
 INSERT INTO undeclared VALUES (201, '[201,5,1]', '{1:201,2:5,99:1}/100', '{1:201,2:5,4999:1}/5000');
 INSERT INTO undeclared (v) VALUES ('[1,2]');

@@ -206,7 +206,8 @@ DROP TABLE own;
 --- Bad input
 
 SELECT id FROM u ORDER BY v <#> '{1:1}/6' LIMIT 1;
-ALTER TABLE u ALTER v TYPE sparsevec;
+UPDATE pg_attribute SET atttypmod = -1 WHERE attname = 'v' AND (attrelid = 'u'::regclass
+	OR attrelid IN (SELECT indexrelid FROM pg_index WHERE indrelid = 'u'::regclass));
 INSERT INTO u VALUES (5, '{6:1}/6');
 RESET enable_seqscan;
 CREATE INDEX ON u USING inverted (v);
