@@ -33,6 +33,7 @@ typedef struct GraphSettings
 	bool ef_search_is_set; /* by the user or a target recall; otherwise it is the default */
 	int given_ef_search;   /* the value that the user has set; 0 if none */
 	CalibratedWidth calibrated;
+	const ElementType *type; /* of the indexed vectors */
 } GraphSettings;
 
 /* Returns the settings that only hnsw has. */
@@ -54,7 +55,7 @@ extern int graph_ef_search_in_use(Relation index);
 /* Returns ef_search for a search of this number of rows. */
 extern int graph_ef_search(const ScanSettings *settings, double rows);
 /* Returns the default ef_search of a graph with this number of rows. */
-extern int graph_default_ef_search(double rows);
+extern int graph_default_ef_search(const ScanSettings *settings, double rows);
 /*
  * Returns the base ef_search of a graph with this number of rows, which is enough for queries that
  * resemble them. The default adds a reserve for harder queries. Only the base is multiplied for a

@@ -462,7 +462,8 @@ graph_start(VectorScan *so)
 		so->nrows = Max(so->nrows, 1);
 	}
 	/* several small graphs miss fewer rows than one large graph, so they need less reserve */
-	by_default = Max(graph_default_ef_search(largest), graph_base_ef_search(so->nrows));
+	by_default =
+		Max(graph_default_ef_search(&so->settings, largest), graph_base_ef_search(so->nrows));
 	so->settings.beam_width =
 		settings->ef_search_is_set ? graph_ef_search(&so->settings, so->nrows) : by_default;
 	graph->default_ef_search =

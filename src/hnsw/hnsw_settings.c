@@ -30,7 +30,15 @@
 #define EXPONENT_BELOW 0.35
 #define EXPONENT_ABOVE 0.26
 #define MIN_DEFAULT_EF_SEARCH 80
-/* Both are rounded down to a multiple of this. */
+/*
+ * Sketches of sparse vectors rank the rows poorly, and their graph is hard to search. This
+ * ef_search for SKETCH_ROWS rows, and its power of the rows, give SPLADE embeddings a recall of
+ * 0.97 with the cosine distance. The inner product needs half as much.
+ */
+#define SKETCH_EF_SEARCH 2400
+#define SKETCH_ROWS 20000
+#define SKETCH_EXPONENT 0.75
+/* All are rounded down to a multiple of this. */
 #define EF_SEARCH_STEP 10
 
 /* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */
@@ -106,7 +114,7 @@ graph_settings(Relation index, double rows, ScanSettings *settings)
 	GraphSettings *own = palloc(sizeof(GraphSettings));
 
 	*settings = session;
-	*own = (GraphSettings){adaptive_search, options->m,
+	*own = (GraphSettings){adaptive_search, options->m, .type = element_type(index, 0),
 						   .calibrated = settings_calibrated(index, rows)};
 	settings->own = own;
 	if (ef_search_record == NULL || ef_search_record->source == PGC_S_DEFAULT)
@@ -141,11 +149,16 @@ graph_base_ef_search(double rows)
 }
 
 int
-graph_default_ef_search(double rows)
+graph_default_ef_search(const ScanSettings *settings, double rows)
 {
+	const ElementType *type = graph_own_settings(settings)->type;
 	int ef_search = grow(DEFAULT_EF_SEARCH, DEFAULT_ROWS,
 						 rows < DEFAULT_ROWS ? EXPONENT_BELOW : EXPONENT_ABOVE, Max(rows, 1));
 
+	if (type->sketch_dims > 0)
+		ef_search = Min(grow(SKETCH_EF_SEARCH / (type->metric == METRIC_IP ? 2 : 1), SKETCH_ROWS,
+							 SKETCH_EXPONENT, rows),
+						HNSWC_MAX_EF_SEARCH);
 	return Max(Max(ef_search, MIN_DEFAULT_EF_SEARCH), graph_base_ef_search(rows));
 }
 
@@ -156,7 +169,7 @@ graph_ef_search(const ScanSettings *settings, double rows)
 	int calibrated = own->calibrated.beam_width;
 
 	if (!own->ef_search_is_set)
-		return graph_default_ef_search(rows);
+		return graph_default_ef_search(settings, rows);
 	/* the graph of a key is assumed to have grown by the same factor as the whole index */
 	if (own->calibrated.growth > 1)
 		calibrated = calibrated * graph_base_ef_search(rows) /

@@ -25,9 +25,9 @@ my @text_of = (0) x ($dims + 1); # the last text that has each term
 # frequent than others.
 sub text_vector
 {
-	my ($id) = @_;
+	my ($id, $wanted) = @_;
 	my ($main, $other) = (int rand(40), int rand(40));
-	my $wanted = 1000 + int rand(200);
+	$wanted //= 1000 + int rand(200);
 	my @elements;
 
 	while (@elements < $wanted)
@@ -125,6 +125,27 @@ foreach my $metric (sort keys %operators)
 		"$metric: $index_blocks blocks, the scan $exact_blocks");
 	cmp_ok($index_ms, '<', $exact_ms / 5, "$metric: $index_ms ms, the scan $exact_ms ms");
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
+}
+
+# Queries of a few terms are harder, because the sketches' errors are large for their scores. These
+# rows are as long as those of SPLADE.
+my $id = $rows + $queries;
+my ($passages, $searches) = map {
+	my ($n, $terms) = @$_;
+	join ',', map { "('" . text_vector(++$id, $terms) . "'::sparsevec($dims))" } 1 .. $n
+} [ 4000, 150 ], [ 50, 8 ];
+$node->safe_psql('postgres', "CREATE TABLE passages (v) AS VALUES $passages;
+	CREATE TABLE searches (v) AS VALUES $searches");
+foreach my $metric ('ip', 'cosine')
+{
+	my $nearest = "SELECT p.v $operators{$metric} s.v AS d FROM passages p ORDER BY d";
+	my $recall = $node->safe_psql(
+		'postgres', qq{
+		CREATE TEMP TABLE s AS SELECT v, ($nearest OFFSET 9 LIMIT 1) AS tenth FROM searches s;
+		CREATE INDEX ON passages USING hnsw (v sparsevec_${metric}_ops);
+		SET enable_seqscan = off;
+		SELECT avg((d <= tenth)::int) FROM s, LATERAL ($nearest LIMIT 10) found});
+	cmp_ok($recall, '>=', 0.9, "$metric: recall $recall of short queries with default settings");
 }
 
 # Inserted rows are found as well as those of the build.
