@@ -11,7 +11,6 @@
 #include "postgres.h"
 
 #include "am/am.h"
-#include "cacheline.h"
 #include "hnsw/hnsw.h"
 #include "hnsw/hnsw_options.h"
 #include "hnsw/node/node.h"
@@ -19,16 +18,6 @@
 #include "index/column/key_columns.h"
 #include "miscadmin.h"
 #include "seed.h"
-
-static void *
-encode(const Quantizer *quantizer, unsigned centroid, Size size, const float *vector)
-{
-	void *code = cacheline_alloc(size);
-
-	code_encode_against(quantizer, centroid, vector, code,
-						cacheline_alloc(code_scratch_size(quantizer)));
-	return code;
-}
 
 /*
  * Returns the ef_construction of inserts: the value of the build, or the current option if lower.
@@ -81,14 +70,15 @@ static bool
 insert_vector(PageStore *pages, const IndexRow *row)
 {
 	const GraphState *graph = graph_state(pages->reader.state);
-	NewElement stored = {.heap_tid = row->tid};
+	NewElement stored = {.heap_tid = row->tid, .floats = row->vector};
 	GraphElement element = {.stored = &stored, .base = NODE_NONE};
 
-	element.code = stored.code = encode(graph->quantizer, centroids_choose(pages, row->vector),
-										graph->layout.code_size, row->vector);
+	element.code = stored.code =
+		page_store_encode(graph->quantizer, centroids_choose(pages, row->vector),
+						  graph->layout.code_size, row->vector);
 	if (graph->layout.vector_size > 0)
-		element.vector = stored.vector =
-			encode(graph->common.vector_quantizer, 0, graph->layout.vector_size, row->vector);
+		element.vector = stored.vector = page_store_encode(graph->common.vector_quantizer, 0,
+														   graph->layout.vector_size, row->vector);
 	if (!ItemPointerIsValid(&row->old_tid) ||
 		!page_store_absorb_version(pages, &element, &row->old_tid))
 		insert_by_search(pages, row, &element);

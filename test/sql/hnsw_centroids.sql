@@ -69,11 +69,9 @@ MOVE ALL FROM begun;
 ROLLBACK;
 SELECT state('i');
 
--- An unchanged vector gets a new element for a better centroid, but only once.
+-- An unchanged vector joins its element, even if another centroid is nearer by now.
 INSERT INTO t TABLE t;
-SELECT details['elements']::int AS elements FROM hnswc_stats('i') \gset
-INSERT INTO t TABLE t;
-SELECT :elements > 600 AS once, details['elements']::int > :elements AS twice FROM hnswc_stats('i');
+SELECT details['elements']::int AS elements FROM hnswc_stats('i');
 
 -- TRUNCATE and REINDEX begin again. Equal rows do not vote.
 TRUNCATE t;

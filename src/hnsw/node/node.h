@@ -208,6 +208,8 @@ typedef struct NewElement
 	const void *code;   /* layout.code_size bytes */
 	const void *vector; /* layout.vector_size bytes, or NULL */
 	BlockNumber page;   /* from alloc_reserve_pages(); 0: the fill page is used */
+	/* what `code` encodes; NULL in a build, whose codes all have the same centroid */
+	const float *floats;
 } NewElement;
 
 /* The pages that have been requested ahead for a pass over nodes in ascending order. */
@@ -277,6 +279,10 @@ extern void vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRe
 extern PageStore *page_store_open(Relation index, IndexState *state);
 /* Returns a second store for the same operation. It skips WAL if `pages` does. */
 extern PageStore *page_store_open_another(const PageStore *pages);
+
+/* Returns a vector's new code of `size` bytes, for the centroid with this number. */
+extern void *page_store_encode(const Quantizer *quantizer, unsigned centroid, Size size,
+							   const float *vector);
 
 /*
  * Adds a new version of a row to the element of its old version, if the row map leads to that, and

@@ -9,7 +9,9 @@
  */
 #include "postgres.h"
 
+#include "cacheline.h"
 #include "hnsw/node/node.h"
+#include "quantize/centroid_list.h"
 
 static bool
 page_store_set_entry(GraphStore *store, NodeId expected, NodeId node, int layer)
@@ -210,6 +212,34 @@ has_few_rows(PageReader *reader, DuplicateCursor cursor)
 	return n < MAX_UNCOPIED_ROWS;
 }
 
+void *
+page_store_encode(const Quantizer *quantizer, unsigned centroid, Size size, const float *vector)
+{
+	void *code = cacheline_alloc(size);
+
+	code_encode_against(quantizer, centroid, vector, code,
+						cacheline_alloc(code_scratch_size(quantizer)));
+	return code;
+}
+
+/*
+ * Returns the code that a new element would have with the centroid of another code. Equal vectors
+ * may have different centroids, because a build uses only one, and inserts add further ones.
+ */
+static const void *
+comparable_code(const PageStore *pages, const GraphElement *element, const void *other)
+{
+	const GraphState *graph = graph_state(pages->reader.state);
+	unsigned centroid = graph->has_list ? code_centroid_of(other) : 0;
+
+	if (!graph->has_list || element->stored->floats == NULL ||
+		centroid == code_centroid_of(element->code) ||
+		centroid >= code_count_centroids(graph->quantizer))
+		return element->code;
+	return page_store_encode(graph->quantizer, centroid, graph->layout.code_size,
+							 element->stored->floats);
+}
+
 /*
  * Returns true if a node is live and its code and vector equal those of a new element. If it has no
  * vector, it must not have many rows.
@@ -221,7 +251,8 @@ element_equals(PageStore *pages, const GraphElement *element, NodeId node, int g
 	Slot *slot;
 	Buffer buffer = node_pin(&pages->reader, node, PAGE_ELEMENT, &slot);
 	bool equal = slot->generation == generation && slot_is_live(slot) &&
-				 memcmp(slot_code(slot), element->code, layout->code_size) == 0;
+				 memcmp(slot_code(slot), comparable_code(pages, element, slot_code(slot)),
+						layout->code_size) == 0;
 	DuplicateCursor duplicates = {node, row_read(slot).duplicates};
 	bool has_vector = page_has_vectors(layout, page_tail(BufferGetPage(buffer)));
 	const void *vector;
