@@ -1,9 +1,10 @@
 /*
  * ivf_build_ordered.c: the BuildMethods of an ivfflat index with key columns.
  *
- * 1. The leader takes the mean of a sample as the centroid of all leaves (ivf_cells.c).
+ * 1. The leader takes the mean of a sample as the shared centroid (ivf_cells.c).
  * 2. All processes read the table, encode its rows, and sort them by their bounds.
- * 3. The leader merges these runs, and writes the leaves and the inner lists above them.
+ * 3. The leader merges these runs, and writes the leaves and the inner lists above them. If a
+ *    leaf's own mean is much better, its rows are read from the table and encoded again.
  */
 #include "postgres.h"
 
@@ -12,9 +13,13 @@
 #include "ivf/ivf.h"
 #include "ivf/ivf_build.h"
 #include "ivf/ivf_partition.h"
+#include "ivf/ivf_renew.h"
 #include "ivf/ivf_split.h"
 #include "utils/tuplesort.h"
 #include "utils/typcache.h"
+
+/* Number of a leaf's rows that are decoded to decide whether the shared centroid suits it. */
+#define SAMPLED_ROWS 48
 
 /* The shared memory of a build. The centroid follows, and then a Sharedsort. */
 typedef struct OrderedShared
@@ -153,9 +158,23 @@ ordered_sort(BuildProcess *process, int step)
 	tuplesort_end(build->sort);
 }
 
-/* Copies the bound of the next sorted row to `bound`, and its entry to build->encoded. */
+/* The rows of the leaf that is written next. */
+typedef struct Leaf
+{
+	char *rows; /* EncodedEntries for the shared centroid */
+	uint32 n;
+	ListRange range; /* its start, and the last centroid that was not the shared one */
+} Leaf;
+
+static EncodedEntry *
+leaf_row(const OrderedBuild *build, const Leaf *leaf, uint32 i)
+{
+	return (EncodedEntry *) (leaf->rows + i * build->encoded_size);
+}
+
+/* Copies the bound of the next sorted row to `bound`, and its entry to *encoded. */
 static void
-read_row(OrderedBuild *build, uint8 *bound)
+read_row(OrderedBuild *build, uint8 *bound, EncodedEntry *encoded)
 {
 	Size size = build->entry->format->bound_size;
 	MemoryContext old = MemoryContextSwitchTo(build->row_cxt);
@@ -165,9 +184,70 @@ read_row(OrderedBuild *build, uint8 *bound)
 	if (!TUPLESORT_GETDATUM(build->sort, &record, &isnull))
 		elog(ERROR, "the sort of an ivfflat build has lost rows");
 	memcpy(bound, VARDATA(DatumGetPointer(record)), size);
-	memcpy(build->encoded, VARDATA(DatumGetPointer(record)) + size, build->encoded_size);
+	memcpy(encoded, VARDATA(DatumGetPointer(record)) + size, build->encoded_size);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(build->row_cxt);
+}
+
+/* Returns n evenly spaced rows of a leaf, decoded. */
+static IvfEntries *
+decode_rows(const BuildProcess *process, const Leaf *leaf, uint32 n)
+{
+	OrderedBuild *build = process->own;
+	IvfEntries *entries = ivf_entries_create(&build->store, 0, build->entry->included);
+
+	ivf_entries_reserve(entries, n);
+	for (uint32 i = 0; i < n; i++)
+		ivf_entries_add_encoded(entries, leaf_row(build, leaf, i * leaf->n / n),
+								shared_centroid(process));
+	return entries;
+}
+
+/* Writes a leaf with the shared centroid. */
+static ListRef
+write_as_encoded(const BuildProcess *process, const Leaf *leaf)
+{
+	const OrderedBuild *build = process->own;
+	ListWriter writer = {build->entry, shared_centroid(process), leaf->n,
+						 .centroid_id = ((OrderedShared *) process->shared)->centroid_id,
+						 .bound = leaf->range.bound};
+
+	for (uint32 i = 0; i < leaf->n; i++)
+		ivf_list_add(&writer, leaf_row(build, leaf, i));
+	return writer.list;
+}
+
+/* Writes a leaf with the centroid of leaf->range or a better one, and stores that there. */
+static ListRef
+write_renewed(const BuildProcess *process, Leaf *leaf)
+{
+	IvfEntries *entries = decode_rows(process, leaf, leaf->n);
+	IvfPartition one;
+
+	if (!ivf_has_exact_vectors(entries->store->ivf))
+		ivf_renew_entries(process->heap, entries, NULL);
+	one = ivf_ranges_divide(entries, entries->n, 1, &leaf->range);
+	memmove((float *) leaf->range.centroid, one.ranges->centroid,
+			entries->store->ivf->dims * sizeof(float));
+	leaf->range.centroid_id = one.ranges->centroid_id;
+	return one.lists[0];
+}
+
+/* Writes a leaf. `may_renew` says that its exact vectors are available. */
+static ListRef
+write_leaf(const BuildProcess *process, Leaf *leaf, bool may_renew)
+{
+	OrderedBuild *build = process->own;
+	MemoryContext old = MemoryContextSwitchTo(build->row_cxt);
+	ListRef list = !may_renew || ivf_ranges_keep_centroid(
+									 decode_rows(process, leaf, Min(leaf->n, SAMPLED_ROWS)),
+									 shared_centroid(process))
+					   ? write_as_encoded(process, leaf)
+					   : write_renewed(process, leaf);
+
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(build->row_cxt);
+	return list;
 }
 
 static void
@@ -180,7 +260,12 @@ ordered_finish(BuildProcess *process)
 	uint32 full =
 		Min(format->layouts[ivf_size_class(format, IVF_LIST_ROWS)].capacity, IVF_LONG_LIST);
 	uint64 nrows = pg_atomic_read_u64(&shared->nrows);
-	uint8 start[IVF_MAX_BOUND_SIZE] = {0}; /* of the leaf's range */
+	Size centroid_size = build->store.ivf->dims * sizeof(float);
+	Leaf leaf = {.rows = palloc_extended(full * build->encoded_size, MCXT_ALLOC_HUGE),
+				 .range = {.centroid = memcpy(palloc(centroid_size), shared_centroid(process),
+											  centroid_size),
+						   .centroid_id = shared->centroid_id}};
+	bool may_renew = ivf_has_exact_vectors(build->store.ivf) || ivf_can_renew(process->index);
 	uint8 bound[IVF_MAX_BOUND_SIZE];
 	uint32 nleaves;
 
@@ -192,25 +277,16 @@ ordered_finish(BuildProcess *process)
 	}
 	tuplesort_performsort(build->sort);
 	progress_expect((double) nrows);
-	for (uint64 done = 0; done < nrows;)
+	for (uint64 done = 0; done < nrows; done += leaf.n)
 	{
-		ListWriter writer = {build->entry, shared_centroid(process),
-							 (uint32) Min(nrows - done, full), .centroid_id = shared->centroid_id,
-							 .bound = start};
-
+		leaf.n = (uint32) Min(nrows - done, full);
+		read_row(build, done > 0 ? leaf.range.bound : bound, leaf_row(build, &leaf, 0));
 		if (done > 0)
-		{
-			read_row(build, start);
-			ivf_ranges_shorten(build->store.ivf, bound, start);
-		}
-		else
-			read_row(build, bound);
-		done += writer.nleft;
-		for (ivf_list_add(&writer, build->encoded); writer.nleft > 0;
-			 ivf_list_add(&writer, build->encoded))
-			read_row(build, bound);
-		ivf_entries_add_child(leaves, writer.list, start);
-		progress_rows(done);
+			ivf_ranges_shorten(build->store.ivf, bound, leaf.range.bound);
+		for (uint32 i = 1; i < leaf.n; i++)
+			read_row(build, bound, leaf_row(build, &leaf, i));
+		ivf_entries_add_child(leaves, write_leaf(process, &leaf, may_renew), leaf.range.bound);
+		progress_rows(done + leaf.n);
 	}
 	tuplesort_end(build->sort);
 	nleaves = leaves->n;

@@ -448,10 +448,9 @@ ivf_list_add_members(ListWriter *writer, uint32 *members, uint32 n)
 	pfree(encoded);
 }
 
-/* Sets the vector of entry i from its slot in `image`. Returns false if it is not finite. */
+/* Sets the vector of entry i from its data or its code. Returns false if it is not finite. */
 static bool
-get_vector(IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot, uint8 *image,
-		   const float *centroid)
+get_vector(IvfEntries *entries, uint32 i, FastScanCode code, const float *centroid)
 {
 	IvfStore *store = entries->store;
 	float *vector = ivf_entry_vector(entries, i);
@@ -469,14 +468,14 @@ get_vector(IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot, u
 	}
 	else if (ivf_has_exact_vectors(store->ivf))
 	{
-		memcpy(entries->code, image + slot_ranges(segment, slot).vector.offset,
+		memcpy(entries->code, ivf_entry_key(entries, i) - entries->format->vector_size,
 			   entries->format->vector_size);
 		code_decode(store->reader.state->vector_quantizer, entries->code, vector, entries->scratch);
 		ivf_entry_set_exact(entries, i, vector);
 	}
 	else
-		return recode_decode(&entries->format->quantizer, slot_code_in(segment, slot, image),
-							 centroid, vector, &entries->sources[i].error, entries->scratch);
+		return recode_decode(&entries->format->quantizer, code, centroid, vector,
+							 &entries->sources[i].error, entries->scratch);
 	return isfinite(distance_length(vector, store->ivf->dims));
 }
 
@@ -511,9 +510,26 @@ get_entry(IvfEntries *entries, const Segment *segment, uint32 slot, uint8 *image
 		memcpy(code + entries->kept_size - ranges.further.size, image + ranges.further.offset,
 			   ranges.further.size);
 	}
-	if (!get_vector(entries, i, segment, slot, image, centroid))
+	if (!get_vector(entries, i, slot_code_in(segment, slot, image), centroid))
 		page_corrupted(entries->store->reader.rel, segment->ref.block,
 					   "The vector of the entry in slot %u is not finite.", slot);
+}
+
+void
+ivf_entries_add_encoded(IvfEntries *entries, const EncodedEntry *encoded, const float *centroid)
+{
+	const FastScanQuantizer *quantizer = &entries->format->quantizer;
+	char *data = append_entry(entries);
+	uint8 *kept = (uint8 *) data + data_bytes(entries->format);
+	uint8 *further = kept + quantizer->block_size / BLOCK_ROWS;
+
+	Assert(entries->kept_size > 0);
+	memcpy(data, encoded->bytes + entries->kept_size, data_bytes(entries->format));
+	memcpy(kept, encoded->bytes, entries->kept_size);
+	fastscan_put_row(quantizer, entries->block, 0, kept);
+	(void) get_vector(
+		entries, entries->n - 1,
+		(FastScanCode){entries->block, 0, quantizer->further_size > 0 ? further : NULL}, centroid);
 }
 
 void

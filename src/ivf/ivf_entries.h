@@ -89,6 +89,10 @@ extern void ivf_entries_add_list(IvfEntries *entries, ListRef list, const float 
 extern void ivf_entries_read(IvfEntries *entries, const Segment *segment, const uint32 *slots,
 							 const float *centroid);
 
+/* With key columns: appends the entry of a leaf that has been encoded for this centroid. */
+extern void ivf_entries_add_encoded(IvfEntries *entries, const EncodedEntry *encoded,
+									const float *centroid);
+
 /* Removes the entries that were read from the list with this id. */
 extern void ivf_entries_remove_list(IvfEntries *entries, uint32 id);
 

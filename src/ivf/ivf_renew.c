@@ -1,5 +1,5 @@
 /*
- * ivf_renew.c: gives requantized entries their exact vectors from the table, for VACUUM.
+ * ivf_renew.c: gives entries that would be requantized their exact vectors from the table.
  */
 #include "postgres.h"
 
