@@ -35,6 +35,8 @@
 
 #include "miscadmin.h"
 #include "hnsw/node/node.h"
+#include "scan/visited.h"
+#include "utils/memutils.h"
 
 /* A position on the path to a key: the word that leads, or will lead, to the next key. */
 typedef struct KeyPath
@@ -286,6 +288,7 @@ key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **
 /* The keys that key_find_all() has found so far. */
 typedef struct FoundKeys
 {
+	KeyFinder finder; /* first: KeyFinder is cast to FoundKeys */
 	PageReader *reader;
 	RowClass rows;
 	KeyRef *refs;
@@ -294,13 +297,70 @@ typedef struct FoundKeys
 } FoundKeys;
 
 static void
-add_if_found(const KeyProbe *probe, void *arg)
+add_found(FoundKeys *found, KeyRef ref)
 {
-	FoundKeys *found = arg;
-
 	if (found->n == found->size)
 		found->refs = repalloc_huge(found->refs, (Size) (found->size *= 2) * sizeof(KeyRef));
-	found->n += key_find(found->reader, probe, found->rows, &found->refs[found->n]);
+	found->refs[found->n++] = ref;
+}
+
+/* KeyFinder.look_up */
+static void
+look_up_key(KeyFinder *finder, const KeyProbe *probe)
+{
+	FoundKeys *found = (FoundKeys *) finder;
+	KeyRef ref;
+
+	if (key_find(found->reader, probe, found->rows, &ref))
+		add_found(found, ref);
+}
+
+/* Appends the addresses of the keys among n words of the tree to a list. */
+static List *
+append_keys(List *keys, const NodeId *words, int n)
+{
+	for (int i = 0; i < n; i++)
+		if (words[i] != NODE_NONE)
+			keys = lappend_int(keys, (int) words[i]);
+	return keys;
+}
+
+/* KeyFinder.test_all. Walks the tree depth first. */
+static bool
+test_all_keys(KeyFinder *finder, const KeyProbe *probe, double most)
+{
+	FoundKeys *found = (FoundKeys *) finder;
+	PageReader *reader = found->reader;
+	KeySlot *copy = palloc(reader_layout(reader)->slot_size);
+	Buffer root = reader_lock_page(reader, graph_state(reader->state)->key_root, PAGE_KEY_ROOT,
+								   BUFFER_LOCK_SHARE);
+	List *unread = append_keys(NIL, map_words(BufferGetPage(root)), MAP_PAGE_WORDS);
+	MemoryContext key_cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw key", ALLOCSET_SMALL_SIZES);
+	VisitedSet read;
+
+	page_unlock(root);
+	visited_init(&read);
+	visited_reset(&read, list_length(unread));
+	while (unread != NIL && (double) read.count + list_length(unread) <= most)
+	{
+		NodeId key = (NodeId) llast_int(unread);
+		MemoryContext old;
+
+		CHECK_FOR_INTERRUPTS();
+		key_read(reader, key, copy);
+		if (!visited_add(&read, key))
+			node_corrupted(reader, key, "The key is in the tree of keys twice.");
+		unread = append_keys(list_delete_last(unread), copy->children, KEY_CHILDREN);
+		old = MemoryContextSwitchTo(key_cxt);
+		if (copy->rows == found->rows && probe->equals((char *) (copy + 1), copy->size, probe->arg))
+			add_found(found, (KeyRef){key, copy->entry, copy->newest, copy->count});
+		MemoryContextSwitchTo(old);
+		MemoryContextReset(key_cxt);
+	}
+	if (unread != NIL)
+		found->n = 0;
+	return unread == NIL;
 }
 
 /* Sorts KeyRefs by address, for qsort(). */
@@ -317,10 +377,10 @@ int
 key_find_all(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys, RowClass rows,
 			 KeyRef **refs)
 {
-	FoundKeys found = {reader, rows, .size = 16};
+	FoundKeys found = {{look_up_key, test_all_keys}, reader, rows, .size = 16};
 
 	found.refs = palloc(found.size * sizeof(KeyRef));
-	key_columns_each(columns, reader->rel, keys, nkeys, add_if_found, &found);
+	key_columns_find(columns, reader->rel, keys, nkeys, &found.finder);
 	qsort(found.refs, found.n, sizeof(KeyRef), compare_refs);
 	*refs = found.refs;
 	return found.n;

@@ -259,9 +259,10 @@ typedef struct KeyCondition
  */
 typedef struct KeySearch
 {
-	const KeyColumns *columns;
+	KeyColumns *columns;
 	KeyCondition *conditions;
 	int nconditions;
+	bool has_choices; /* a key has to have the suppliers' present choices, not any of theirs */
 	KeyCondition *suppliers[INDEX_MAX_KEYS]; /* by column */
 } KeySearch;
 
@@ -374,7 +375,7 @@ read_condition(Relation index, const KeyColumn *key_column, ScanKey key)
 	return condition;
 }
 
-/* Returns true if a key has the suppliers' present choices, and satisfies all other conditions. */
+/* A KeyProbe.equals that returns true if a key satisfies all conditions of a KeySearch. */
 static bool
 equals_search(const char *key, Size size, void *arg)
 {
@@ -388,15 +389,16 @@ equals_search(const char *key, Size size, void *arg)
 	{
 		const KeyCondition *condition = &search->conditions[i];
 		int column = condition->key->sk_attno - 1;
-		const KeyCondition *supplier = search->suppliers[column];
-		/* if the key has the supplier's choice, it has the same bits */
-		KeyChoice stored = {isnull[column], values[column], supplier->choices[supplier->at].bits};
+		KeyColumn *own = &search->columns->columns[column];
+		bool is_chosen = search->has_choices && condition == search->suppliers[column];
+		KeyChoice stored = {
+			isnull[column], values[column],
+			isnull[column] ? NULL_BITS : hashed_bits(&own->hash, own->collation, values[column])};
 
 		if (condition->choices == NULL
 				? stored.isnull
-				: !has_choice(condition->choices + condition->at,
-							  condition == supplier ? 1 : condition->n, &stored,
-							  &condition->key->sk_func, search->columns->columns[column].collation))
+				: !has_choice(condition->choices + condition->at, is_chosen ? 1 : condition->n,
+							  &stored, &condition->key->sk_func, own->collation))
 			return false;
 	}
 	return true;
@@ -449,33 +451,49 @@ next_choices(KeySearch *search)
 	return false;
 }
 
+/* Looks up each combination of the suppliers' choices. They are distinct, so the keys are, too. */
+static void
+look_up_each(KeySearch *search, KeyFinder *finder)
+{
+	search->has_choices = true;
+	do
+	{
+		KeyProbe probe = {.equals = equals_search, .arg = search};
+
+		CHECK_FOR_INTERRUPTS();
+		for (int i = 0; i < search->columns->n; i++)
+			probe.hash =
+				add_hash(probe.hash, search->suppliers[i]->choices[search->suppliers[i]->at].bits);
+		finder->look_up(finder, &probe);
+		MemoryContextReset(CurrentMemoryContext);
+	} while (next_choices(search));
+}
+
 void
-key_columns_each(KeyColumns *columns, Relation index, ScanKey keys, int nkeys,
-				 void (*visit)(const KeyProbe *probe, void *arg), void *arg)
+key_columns_find(KeyColumns *columns, Relation index, ScanKey keys, int nkeys, KeyFinder *finder)
 {
 	KeySearch search = {.columns = columns};
+	double nvalues = 0;
+	double ncombinations = 1;
 	MemoryContext lookup_cxt;
 	MemoryContext old;
 
 	read_conditions(columns, index, keys, nkeys, &search);
 	for (int i = 0; i < columns->n; i++)
-		if (search.suppliers[i]->n == 0)
-			return;
+	{
+		nvalues += search.suppliers[i]->n;
+		ncombinations *= search.suppliers[i]->n;
+	}
+	if (ncombinations == 0)
+		return;
 	lookup_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw key lookup", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(lookup_cxt);
-	/* the choices are distinct, so no key is found twice */
-	do
-	{
-		KeyProbe probe = {.equals = equals_search, .arg = &search};
-
-		CHECK_FOR_INTERRUPTS();
-		for (int i = 0; i < columns->n; i++)
-			probe.hash =
-				add_hash(probe.hash, search.suppliers[i]->choices[search.suppliers[i]->at].bits);
-		visit(&probe, arg);
-		MemoryContextReset(lookup_cxt);
-	} while (next_choices(&search));
+	/* lists on several columns may have far more combinations than the index has keys */
+	if (ncombinations <= nvalues ||
+		!finder->test_all(finder, &(KeyProbe){.equals = equals_search, .arg = &search},
+						  ncombinations))
+		look_up_each(&search, finder);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(lookup_cxt);
 }

@@ -72,13 +72,25 @@ extern KeyColumns *key_columns_open(Relation index, const IndexState *state);
  */
 extern void key_columns_probe(KeyColumns *columns, Relation index, const Datum *values,
 							  const bool *isnull, KeyProbe *probe);
+
+/* Two ways to find the keys of a scan. Both run in a memory context that is reset afterwards. */
+typedef struct KeyFinder
+{
+	/* Looks up one key by its hash. No key matches two probes. */
+	void (*look_up)(struct KeyFinder *finder, const KeyProbe *probe);
+	/*
+	 * Tests all keys of the index with probe->equals. Returns false, and keeps none, if there are
+	 * more than `most`.
+	 */
+	bool (*test_all)(struct KeyFinder *finder, const KeyProbe *probe, double most);
+} KeyFinder;
+
 /*
- * Calls `visit` with a probe for each key that may satisfy the conditions of a scan. No key matches
- * two probes. `visit` runs in a memory context that is reset after each call. Raises an error if a
- * key column has no condition.
+ * Lets a finder find the keys that satisfy the conditions of a scan. Raises an error if a key
+ * column has no condition.
  */
-extern void key_columns_each(KeyColumns *columns, Relation index, ScanKey keys, int nkeys,
-							 void (*visit)(const KeyProbe *probe, void *arg), void *arg);
+extern void key_columns_find(KeyColumns *columns, Relation index, ScanKey keys, int nkeys,
+							 KeyFinder *finder);
 /* Reads the values of a stored key; returns false if it is malformed. */
 extern bool key_columns_read(const KeyColumns *columns, const char *key, Size size, Datum *values,
 							 bool *isnull);
