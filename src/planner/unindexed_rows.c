@@ -20,6 +20,7 @@
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
+#include "planner/constraints.h"
 #include "planner/unindexed_rows.h"
 #include "query/chain.h"
 #include "query/expression.h"
@@ -73,7 +74,7 @@ unindexed_is_not_null(PlannerInfo *root, const RelOptInfo *rel, AttrNumber colum
 	table = table_open(rte->relid, NoLock);
 	yes = IS_NOT_NULL_COLUMN(table, column);
 	table_close(table, NoLock);
-	return yes;
+	return yes && constraint_column_is_old(root, rte->relid, column);
 }
 
 bool

@@ -16,6 +16,7 @@
 #include "optimizer/optimizer.h"
 #include "optimizer/restrictinfo.h"
 #include "parser/parsetree.h"
+#include "planner/constraints.h"
 #include "planner/score/score_node.h"
 #include "planner/path_use.h"
 #include "planner/unindexed_rows.h"
@@ -42,7 +43,8 @@ check_constraints(PlannerInfo *root, const RelOptInfo *rel)
 		const ConstrCheck *check = &constraints->check[i];
 		ListCell *cell;
 
-		if (!check->ccvalid || (check->ccnoinherit && rte->inh))
+		if (!check->ccvalid || (check->ccnoinherit && rte->inh) ||
+			!constraint_is_old(root, rte->relid, check->ccname))
 			continue;
 		/*
 		 * Skip conditions with user-defined code. Constant folding could call their functions,
