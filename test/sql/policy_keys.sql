@@ -83,6 +83,8 @@ SELECT guard, outcome(format($$owner < 4 OR %s AND space IN (
 	!~ 'WRONG|keys' FROM unnest(ARRAY['me() = 0', 'id < 0']) guard;
 SELECT outcome($$me() > 0 OR space IN (
 	SELECT space FROM acl WHERE person = (SELECT current_setting('test.nobody')::int))$$);
+SELECT outcome($$kind < 3 OR space IN (
+	SELECT space FROM acl WHERE person = (SELECT current_setting('test.nobody')::int))$$);
 -- Neither does it in a parallel plan.
 CREATE FUNCTION is_nobody(person int) RETURNS bool LANGUAGE plpgsql STABLE PARALLEL SAFE
 	AS $$BEGIN RETURN person = current_setting('test.nobody')::int; END$$;

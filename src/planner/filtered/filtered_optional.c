@@ -112,12 +112,10 @@ from_coalesce(OpExpr *clause, Expr **guard)
  * that is null if they are many. In `is_admin() OR space IN (...)`, the test is false for an admin.
  */
 static Expr *
-from_policy(Expr *policy, Expr *keys, List *are_few, Expr **guard)
+from_policy(Expr *keys, List *are_few, Expr **guard)
 {
 	Expr *applies;
-	Expr *others = is_orclause(keys) && !rewrite_policy_is_guarded(policy)
-					   ? from_or((BoolExpr *) keys, &applies)
-					   : NULL;
+	Expr *others = is_orclause(keys) ? from_or((BoolExpr *) keys, &applies) : NULL;
 
 	*guard = make_orclause(list_make2(make_ands_explicit(are_few), makeBoolConst(false, true)));
 	if (others == NULL)
@@ -165,7 +163,7 @@ filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 	Expr *condition = NULL;
 
 	if (keys != NULL)
-		condition = from_policy(clause, keys, are_few, guard);
+		condition = from_policy(keys, are_few, guard);
 	else if (is_orclause(clause))
 		condition = from_or((BoolExpr *) clause, guard);
 	else if (IsA(clause, CaseExpr))

@@ -161,8 +161,6 @@ extern bool rewrite_policies(Query *parse);
  * array, appends to *are_few a cheap condition without columns that is true only if it is short.
  */
 extern Expr *rewrite_policy_keys(Expr *policy, List **are_few);
-/* Returns true if other conditions may decide whether an access list in a policy is evaluated. */
-extern bool rewrite_policy_is_guarded(Expr *policy);
 /*
  * Returns the number of keys in the arrays of a running scan's policies, but may stop counting
  * after `most`. Returns INFINITY if an array must not be computed yet, because no row has got as

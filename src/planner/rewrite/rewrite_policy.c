@@ -21,8 +21,11 @@
  * Other parts of the policies may keep the subquery from failing, as in tenant = current_tenant()
  * AND space IN (...). The copies must then not run before the subquery itself. So the third
  * argument is false, and the first begins with (SELECT true), by which the scan sees when a row has
- * got that far. The arms of an OR count as such guards only if they are the same for all rows
- * (filtered_optional.c), because any other lets some row through sooner or later.
+ * got that far.
+ *
+ * Likewise, all rows may pass an earlier arm of an OR, as in is_public OR space IN (...). Such an
+ * OR gets a last arm (SELECT true) IS NULL, which is reached once a row has failed all others. An
+ * OR needs none if only its last arm depends on the row (filtered_optional.c).
  */
 #include "postgres.h"
 
@@ -45,6 +48,9 @@
 
 /* Maximum number of keys that count as few. Reading them takes about a tenth of a search's time. */
 #define MAX_FEW_KEYS 100
+
+/* The `location` of the last arm that with_keys() adds to an OR. */
+#define LAST_ARM_MARK (-3)
 
 /* An IsColumn callback for an expression of only the query level that is *levels_up above it. */
 static bool
@@ -163,6 +169,13 @@ key_conditions(const QueryLevel *level, SubLink *link)
 	return list_make2(any, has_few_rows(keys));
 }
 
+static bool
+is_last_arm(const Node *expr)
+{
+	return expr != NULL && IsA(expr, NullTest) &&
+		   ((const NullTest *) expr)->location == LAST_ARM_MARK;
+}
+
 /* Returns the subquery (SELECT true). */
 static Node *
 select_true(void)
@@ -177,6 +190,36 @@ select_true(void)
 	return joins_sublink(EXPR_SUBLINK, query);
 }
 
+/* Tree walker that appends each coalesce() and each last arm of with_keys() to a List. */
+static bool
+find_policies(Node *expr, void *found)
+{
+	if (expr_reached_part(expr) == NULL && !is_last_arm(expr))
+		return expression_tree_walker(expr, find_policies, found);
+	*(List **) found = lappend(*(List **) found, expr);
+	return false;
+}
+
+/* Appends the last arm to an OR that has array conditions, if it needs one. */
+static void
+add_last_arm(BoolExpr *either, bool is_guarded)
+{
+	List *policies = NIL;
+	NullTest *last;
+	ListCell *cell;
+
+	foreach (cell, either->args)
+		is_guarded |= lnext(either->args, cell) != NULL && contain_vars_of_level(lfirst(cell), 0);
+	(void) find_policies((Node *) either, &policies);
+	if (!is_guarded || policies == NIL)
+		return;
+	last = makeNode(NullTest);
+	last->arg = (Expr *) select_true();
+	last->nulltesttype = IS_NULL;
+	last->location = LAST_ARM_MARK;
+	either->args = lappend(either->args, last);
+}
+
 /*
  * Returns a policy with array conditions for its subqueries, which may be below AND and OR.
  * `is_guarded` says that other conditions may decide whether `policy` is evaluated.
@@ -188,7 +231,9 @@ with_keys(const QueryLevel *level, Node *policy, bool is_guarded)
 	ListCell *cell;
 
 	foreach (cell, is_andclause(policy) || is_orclause(policy) ? ((BoolExpr *) policy)->args : NIL)
-		lfirst(cell) = with_keys(level, lfirst(cell), is_guarded || is_andclause(policy));
+		lfirst(cell) = with_keys(level, lfirst(cell), is_andclause(policy));
+	if (is_orclause(policy))
+		add_last_arm((BoolExpr *) policy, is_guarded);
 	if (keys == NIL)
 		return policy;
 	if (is_guarded)
@@ -258,22 +303,14 @@ rewrite_policies(Query *parse)
 	return is_changed;
 }
 
-/* Tree walker that appends each coalesce() of with_keys() to a List. */
-static bool
-find_policies(Node *expr, void *found)
-{
-	if (expr_reached_part(expr) == NULL)
-		return expression_tree_walker(expr, find_policies, found);
-	*(List **) found = lappend(*(List **) found, expr);
-	return false;
-}
-
-/* Returns the (SELECT true) of a coalesce() of with_keys(), or NULL if it has none. */
+/* Returns the (SELECT true) of a result of find_policies(), or NULL if it has none. */
 static Node *
-guard_of(const CoalesceExpr *both)
+guard_of(const Node *found)
 {
-	const Node *policy = expr_reached_part((const Node *) both);
+	const Node *policy = expr_reached_part(found);
 
+	if (is_last_arm(found))
+		return (Node *) ((const NullTest *) found)->arg;
 	return is_andclause(policy) ? linitial(((const BoolExpr *) policy)->args) : NULL;
 }
 
@@ -306,34 +343,27 @@ rewrite_policy_count_keys(const PlanState *scan, double most)
 	(void) find_policies((Node *) scan->plan->qual, &policies);
 	foreach (cell, policies)
 	{
-		const CoalesceExpr *both = lfirst(cell);
-		Node *guard = guard_of(both);
-		Node *array = lsecond(lsecond_node(ScalarArrayOpExpr, both->args)->args);
+		Node *guard = guard_of(lfirst(cell));
 
 		if (guard != NULL && result_of(scan->state, guard)->execPlan != NULL)
 			return INFINITY;
-		count +=
-			count_elements(result_of(scan->state, strip_implicit_coercions(array)), most - count);
 	}
-	return count;
-}
-
-bool
-rewrite_policy_is_guarded(Expr *policy)
-{
-	List *policies = NIL;
-	ListCell *cell;
-
-	(void) find_policies((Node *) policy, &policies);
 	foreach (cell, policies)
-		if (guard_of(lfirst(cell)) != NULL)
-			return true;
-	return false;
+		if (!is_last_arm(lfirst(cell)))
+		{
+			const CoalesceExpr *both = lfirst(cell);
+			Node *array = lsecond(lsecond_node(ScalarArrayOpExpr, both->args)->args);
+
+			count += count_elements(result_of(scan->state, strip_implicit_coercions(array)),
+									most - count);
+		}
+	return count;
 }
 
 Expr *
 rewrite_policy_keys(Expr *policy, List **are_few)
 {
+	bool has_last_arm = is_orclause(policy) && is_last_arm(llast(((BoolExpr *) policy)->args));
 	List *args = NIL;
 	bool is_changed = false;
 	ListCell *cell;
@@ -344,12 +374,20 @@ rewrite_policy_keys(Expr *policy, List **are_few)
 		*are_few = lappend(*are_few, llast(args));
 		return lsecond(args);
 	}
+	/* this comes before the tests of the arms' lists, and keeps them from running */
+	if (has_last_arm)
+		*are_few = lappend(*are_few, makeBoolConst(false, false));
 	foreach (cell, is_andclause(policy) || is_orclause(policy) ? ((BoolExpr *) policy)->args : NIL)
 	{
 		Expr *keys = rewrite_policy_keys(lfirst(cell), are_few);
 
 		is_changed |= keys != NULL;
-		args = lappend(args, keys != NULL ? keys : lfirst(cell));
+		/* once a row has reached the last arm, those that are the same for all rows are false */
+		if (keys != NULL || !has_last_arm || !expr_is_fixed(lfirst(cell)))
+			args = lappend(args, keys != NULL ? keys : lfirst(cell));
 	}
-	return is_changed ? makeBoolExpr(((BoolExpr *) policy)->boolop, args, -1) : NULL;
+	if (!is_changed)
+		return NULL;
+	return list_length(args) > 1 ? makeBoolExpr(((BoolExpr *) policy)->boolop, args, -1)
+								 : linitial(args);
 }
