@@ -137,7 +137,7 @@ hnswc_init(void)
 							 simd_level_check, simd_level_assign, simd_level_show);
 	seed_init();
 	buffers_init();
-	hooks_init();
+	hooks_init(kinds_allow_parallel);
 	counters_init();
 	admin_explain_init();
 	/* if we defined the settings hnsw.* there, loading pgvector would fail in this session */

@@ -100,6 +100,12 @@ static const IndexKind inverted_kind = {
 
 const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, &inverted_kind, NULL};
 
+bool
+kinds_allow_parallel(Query *query, List **tables)
+{
+	return inverted_bm25_allows_parallel(query, tables);
+}
+
 /*
  * The properties and callbacks that all access methods share. All other members are false or NULL.
  *

@@ -17,6 +17,11 @@
 /* amgetbitmap: adds the rows that have a word of the scan's query, and returns their number. */
 extern int64 inverted_get_bitmap(IndexScanDesc scan, TIDBitmap *bitmap);
 
+/* inverted_bm25_parallel.c */
+
+/* A ParallelCheck (planner/planner.h) for the calls of bm25_query() in a statement. */
+extern bool inverted_bm25_allows_parallel(Query *query, List **tables);
+
 /* inverted_build.c */
 
 extern const BuildMethods inverted_build_methods;

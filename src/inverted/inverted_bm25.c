@@ -4,7 +4,8 @@
  * A word's weight is the number of its positions in the text, times its inverse document frequency
  * ln(1 + (N - n + 0.5) / (n + 0.5)). N is the number of rows, and n the number of those with the
  * word. In an index, both include dead and uncommitted rows, and a row that is moved during the
- * walk may count twice, but then in both. For a prefix, n is the sum over its words, at most N.
+ * walk may count twice, but then in both. For a prefix, n is the sum over its words, at most N. If
+ * only invisible rows have a word or prefix, its n is 0 (inverted_bm25_visible.c).
  *
  * Locks: the share lock of one page at a time.
  */
@@ -26,14 +27,21 @@ count_indexes(const List *indexes, const Bm25Weights *query, WordStatistics *sum
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "bm25_query index", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
+	double *listed = sum->nmatches;
+	double *unlisted = MemoryContextAllocZero(old, query->n * sizeof(double));
 	ListCell *index;
 	ListCell *keys;
 
 	forboth(index, indexes, keys, key_sets)
 	{
+		sum->nmatches = inverted_bm25_has_lists(lfirst(index)) ? listed : unlisted;
 		inverted_add_statistics(((Bm25Index *) lfirst(index))->index, lfirst(keys), &terms, sum);
 		MemoryContextReset(cxt);
 	}
+	inverted_bm25_forget_invisible(indexes, key_sets, query, unlisted, listed);
+	for (int i = 0; i < query->n; i++)
+		listed[i] += unlisted[i];
+	sum->nmatches = listed;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
 }

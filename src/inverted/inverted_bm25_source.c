@@ -45,9 +45,8 @@ typedef struct Wanted
 	List *policies;    /* the user's conditions for `table` */
 } Wanted;
 
-/* Returns the table of an index, or the relation itself. Raises an error if it does not exist. */
-static Oid
-table_of(Oid relation)
+Oid
+inverted_bm25_table_of(Oid relation)
 {
 	char kind = get_rel_relkind(relation);
 	Oid table = kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX
@@ -64,7 +63,7 @@ table_of(Oid relation)
 bool
 inverted_bm25_is_restricted(Oid source)
 {
-	Oid table = table_of(source);
+	Oid table = inverted_bm25_table_of(source);
 
 	return !RELATION_OWNERCHECK(table, GetUserId()) && hidden_rows_in_table(table);
 }
@@ -450,7 +449,7 @@ Bm25Source
 inverted_bm25_open_source(const Bm25Arguments *arguments)
 {
 	const char *column = arguments->column;
-	Wanted wanted = {.table = table_of(arguments->source)};
+	Wanted wanted = {.table = inverted_bm25_table_of(arguments->source)};
 	Bm25Source source = {.table = wanted.table,
 						 .is_restricted = inverted_bm25_is_restricted(arguments->source)};
 

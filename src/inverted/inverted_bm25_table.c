@@ -9,17 +9,23 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/xact.h"
+#include "catalog/pg_proc.h"
 #include "compat.h"
 #include "executor/executor.h"
 #include "index/column/element.h"
 #include "inverted/inverted_bm25.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "parser/parse_relation.h"
 #include "planner/term_access.h"
 #include "rewrite/rewriteHandler.h"
 #include "rewrite/rewriteManip.h"
+#include "storage/lmgr.h"
+#include "utils/acl.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -61,10 +67,23 @@ select_from(Oid table, bool has_children, const List *values)
 	return query;
 }
 
+/* An error context callback, for a policy that does something that parallel mode forbids. */
+static void
+explain_parallel_mode(void *unused)
+{
+	if (geterrcode() != ERRCODE_INVALID_TRANSACTION_STATE || !IsInParallelMode())
+		return;
+	errdetail("bm25_query() evaluates the table's policies, which are not parallel safe, but the "
+			  "statement has a parallel plan.");
+	errhint("Name the table by a constant in a direct call of bm25_query(), or set "
+			"max_parallel_workers_per_gather to 0.");
+}
+
 /* Runs a query with the statement's snapshot, and passes each row to receiver->receiveSlot. */
 static void
 run_query(Query *query, DestReceiver *receiver)
 {
+	ErrorContextCallback context = {error_context_stack, explain_parallel_mode};
 	PlannedStmt *plan;
 	QueryDesc *running;
 
@@ -73,6 +92,7 @@ run_query(Query *query, DestReceiver *receiver)
 	receiver->rDestroy = None_Receiver->rDestroy;
 	receiver->mydest = DestNone;
 	PushActiveSnapshot(ActiveSnapshotSet() ? GetActiveSnapshot() : GetTransactionSnapshot());
+	error_context_stack = &context;
 	plan = PLAN_QUERY(query);
 	DROP_IDLE_PERMISSIONS(plan);
 	running =
@@ -82,6 +102,7 @@ run_query(Query *query, DestReceiver *receiver)
 	ExecutorFinish(running);
 	ExecutorEnd(running);
 	FreeQueryDesc(running);
+	error_context_stack = context.previous;
 	PopActiveSnapshot();
 }
 
@@ -98,6 +119,18 @@ inverted_bm25_policies(Oid table)
 		(Node *) make_ands_explicit(linitial_node(RangeTblEntry, query->rtable)->securityQuals);
 	policies = eval_const_expressions(NULL, policies);
 	return make_ands_implicit(canonicalize_qual((Expr *) policies, false));
+}
+
+bool
+inverted_bm25_has_unsafe_policies(Oid table)
+{
+	if (check_enable_rls(table, InvalidOid, true) != RLS_ENABLED || !row_security ||
+		(pg_class_aclcheck(table, GetUserId(), ACL_SELECT) != ACLCHECK_OK &&
+		 pg_attribute_aclcheck_all(table, GetUserId(), ACL_SELECT, ACLMASK_ANY) != ACLCHECK_OK))
+		return false;
+	LockRelationOid(table, AccessShareLock);
+	return max_parallel_hazard(linitial(QueryRewrite(select_from(table, true, NIL)))) ==
+		   PROPARALLEL_UNSAFE;
 }
 
 /* Receives the only row of a query. */

@@ -49,6 +49,7 @@
 #define LARGE_LIMIT 100
 
 static bool hnsw_rewrite = true;
+static ParallelCheck allows_parallel;
 
 static planner_hook_type previous_planner = NULL;
 static set_rel_pathlist_hook_type previous_set_rel_pathlist = NULL;
@@ -111,6 +112,7 @@ rewrite_and_plan(bool with_policy_keys, PLANNER_PARAMETERS)
 	Query *written;
 	bool is_rewritten;
 	bool may_lose_rows = false;
+	List *tables = NIL; /* on which the choice of a parallel plan depends */
 	PlannedStmt *stmt;
 
 	if (!hnsw_rewrite)
@@ -131,11 +133,18 @@ rewrite_and_plan(bool with_policy_keys, PLANNER_PARAMETERS)
 		stmt = plan(PLANNER_ARGUMENTS(parse));
 	if (is_rewritten)
 		plan_walk(stmt, find_other_search, &may_lose_rows);
-	if (may_lose_rows)
+	if (stmt->parallelModeNeeded && !allows_parallel(written, &tables))
+	{
+		cursor_options &= ~CURSOR_OPT_PARALLEL_OK;
+		stmt = rewrite_and_plan(with_policy_keys, PLANNER_ARGUMENTS(written));
+	}
+	else if (may_lose_rows)
 		stmt = plan(PLANNER_ARGUMENTS(written));
 	/* a Gather would compute the keys in advance, too */
 	else if (with_policy_keys && stmt->parallelModeNeeded)
 		stmt = rewrite_and_plan(false, PLANNER_ARGUMENTS(written));
+	stmt->relationOids = list_concat(stmt->relationOids, tables);
+	stmt->dependsOnRole |= tables != NIL;
 	if (inlined != NULL)
 	{
 		stmt->invalItems = list_concat(stmt->invalItems, inlined->invalItems);
@@ -182,6 +191,7 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 	if (enable_indexscan && rte->rtekind == RTE_RELATION && !rte->inh && rte->tablesample == NULL &&
 		!IS_DUMMY_REL(rel))
 	{
+		key_conditions_match(root, rel);
 		thresholds_prepare(root, rel);
 		key_ranges_choose(root, rel);
 		if (hnsw_rewrite)
@@ -328,8 +338,9 @@ define_settings(void)
 }
 
 void
-hooks_init(void)
+hooks_init(ParallelCheck check)
 {
+	allows_parallel = check;
 	define_settings();
 	running_init();
 	filtered_init();

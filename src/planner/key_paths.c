@@ -24,7 +24,9 @@
 #include "index/column/element.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/paths.h"
 #include "planner/key_paths.h"
+#include "planner/policies.h"
 #include "planner/standard_paths.h"
 #include "planner/term_access.h"
 #include "utils/lsyscache.h"
@@ -47,6 +49,62 @@ key_index_describe(IndexOptInfo *index)
 		if (index->opcintype[i] == BOOLOID)
 			index->opfamily[i] =
 				handler_kind(index)->has_key_ranges ? BOOL_BTREE_FAM_OID : BOOL_HASH_FAM_OID;
+}
+
+/* Returns an equality with another collation, which takes its place among a table's conditions. */
+static RestrictInfo *
+replace_collation(RelOptInfo *rel, const RestrictInfo *condition, Oid collation)
+{
+	RestrictInfo *copy = copyObjectImpl(condition);
+	ListCell *cell;
+
+	if (IsA(copy->clause, OpExpr))
+		((OpExpr *) copy->clause)->inputcollid = collation;
+	else
+		castNode(ScalarArrayOpExpr, copy->clause)->inputcollid = collation;
+	/* other indexes keep the old list */
+	rel->baserestrictinfo = list_copy(rel->baserestrictinfo);
+	foreach (cell, rel->baserestrictinfo)
+		if (lfirst(cell) == condition)
+			return lfirst(cell) = copy;
+		else if (lfirst_node(RestrictInfo, cell)->security_level == copy->security_level &&
+				 equal(lfirst_node(RestrictInfo, cell)->clause, copy->clause))
+			return lfirst(cell);
+	return copy;
+}
+
+/* Gives an index its own collations in its conditions. Returns true if that changes one. */
+static bool
+match_collations(IndexOptInfo *index, int column)
+{
+	Oid collation = index->indexcollations[column];
+	List *conditions = OidIsValid(collation) ? list_copy(index->indrestrictinfo) : NIL;
+	Comparison found;
+	ListCell *cell;
+
+	foreach (cell, conditions)
+		if (policy_fixes_column((Node *) lfirst_node(RestrictInfo, cell)->clause, index, column,
+								&found) &&
+			found.value != NULL && found.collation != collation)
+		{
+			lfirst(cell) = replace_collation(index->rel, lfirst(cell), collation);
+			index->indrestrictinfo = conditions;
+		}
+	return conditions != NIL && index->indrestrictinfo == conditions;
+}
+
+void
+key_conditions_match(PlannerInfo *root, RelOptInfo *rel)
+{
+	bool is_changed = false;
+	ListCell *cell;
+
+	foreach (cell, rel->indexlist)
+		for (int i = 0; handler_owns_index(lfirst(cell)) && i < handler_vector_column(lfirst(cell));
+			 i++)
+			is_changed |= match_collations(lfirst(cell), i);
+	if (is_changed)
+		create_index_paths(root, rel);
 }
 
 /*

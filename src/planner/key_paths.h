@@ -14,6 +14,11 @@
  */
 extern void key_index_describe(IndexOptInfo *index);
 /*
+ * Lets a table's indexes use equalities with another deterministic collation than their own, such
+ * as owner = current_user::text, and adds the planner's paths for them.
+ */
+extern void key_conditions_match(PlannerInfo *root, RelOptInfo *rel);
+/*
  * Finds the query's conditions that fix the index's key columns to one value or a list of values,
  * for a path that the planner does not make itself. Returns true and sets *clauses to a list of
  * IndexClause in the order of the columns; NIL if the index has no key columns. Returns false if

@@ -12,8 +12,14 @@
 
 /* hooks.c */
 
+/*
+ * Returns false if a statement must not have a parallel plan, for a reason that PostgreSQL does not
+ * see. Appends the tables on which the answer depends to *tables. It also depends on the role.
+ */
+typedef bool (*ParallelCheck)(Query *query, List **tables);
+
 /* Installs all hooks. Call it once, when the library is loaded. */
-extern void hooks_init(void);
+extern void hooks_init(ParallelCheck check);
 
 /*
  * Makes the planner ignore all other indexes of the table that has this index, until it is called

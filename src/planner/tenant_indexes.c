@@ -32,8 +32,7 @@ is_fixed(const IndexOptInfo *index, int column, const List *policies)
 	ListCell *cell;
 
 	foreach (cell, policies)
-		if (policy_fixes_key(lfirst(cell), column_expr(index, column), index->opfamily[column],
-							 &found))
+		if (policy_fixes_column(lfirst(cell), index, column, &found))
 			return true;
 	return false;
 }

@@ -14,6 +14,7 @@
 #include "index/version.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/restrictinfo.h"
 #include "planner/policies.h"
 #include "planner/term_access.h"
 #include "rewrite/rewriteManip.h"
@@ -51,15 +52,10 @@ find_fixed_key(Relation index, Node *condition)
 	FixedKey *fixed = palloc0(sizeof(FixedKey));
 
 	for (; fixed->column < element_column(index); fixed->column++)
-	{
-		Oid collation = index->rd_indcollation[fixed->column];
-
 		if (policy_fixes_key(condition, key_expression(index, fixed->column),
-							 index->rd_opfamily[fixed->column], &fixed->comparison) &&
-			(fixed->comparison.value == NULL || !OidIsValid(collation) ||
-			 collation == fixed->comparison.collation))
+							 index->rd_opfamily[fixed->column],
+							 index->rd_indcollation[fixed->column], &fixed->comparison))
 			return fixed;
-	}
 	return NULL;
 }
 
@@ -166,10 +162,11 @@ term_access_allows(PlannerInfo *root, const IndexOptInfo *info, const List *clau
 	index = index_open(info->indexoid, NoLock);
 	foreach (cell, info->indrestrictinfo)
 	{
-		const RestrictInfo *condition = lfirst(cell);
+		RestrictInfo *condition = lfirst(cell);
 
 		if (!options_of(index)->reveal_counts &&
 			condition->security_level < root->qual_security_level &&
+			restriction_is_securely_promotable(condition, info->rel) &&
 			!list_member(used, condition->clause) &&
 			find_fixed_key(index, for_table_1(condition->clause, info->rel)) != NULL)
 			is_allowed = false;

@@ -68,6 +68,63 @@ SET ROLE regress_tenant;
 SELECT searched(plan_of('EXECUTE search'));
 RESET ROLE;
 DROP TABLE t;
-DROP FUNCTION indexes;
+
+-- An index with keys takes the place of a plain one only if it gets the policy's condition.
+CREATE TYPE region AS ENUM ('north', 'south');
+CREATE TABLE t (id int, owner text, name varchar, region region, v vector(2), words tsvector)
+	PARTITION BY RANGE (id);
+CREATE TABLE part PARTITION OF t DEFAULT;
+INSERT INTO t SELECT i, owner, owner, (enum_range(NULL::region))[1 + i % 2], ARRAY[i, 0],
+		to_tsvector('simple', 'w' || i % 7)
+	FROM generate_series(1, 600) i, coalesce(('{regress_tenant,x}'::text[])[1 + i % 2]) owner;
+CREATE INDEX plain ON part USING hnsw (v vector_l2_ops) WITH (m = 4);
+ANALYZE t;
+GRANT SELECT ON t, part TO regress_tenant;
+ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+ALTER TABLE part ENABLE ROW LEVEL SECURITY;
+CREATE FUNCTION search(relation text, definitions text[], policy text, restrictive text, rest text)
+RETURNS text LANGUAGE plpgsql SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+	query text := format('SELECT id FROM %s %s ORDER BY v <-> ''[0,0]'' LIMIT 3', relation, rest);
+	result text;
+BEGIN
+	FOR i IN 1..cardinality(definitions) LOOP
+		EXECUTE format('CREATE INDEX keyed%s ON part USING %s', i, definitions[i]);
+	END LOOP;
+	EXECUTE format('CREATE POLICY own ON %s USING (%s)', relation, policy);
+	EXECUTE format('CREATE POLICY more ON %s AS RESTRICTIVE USING (%s)', relation, restrictive);
+	SET LOCAL ROLE regress_tenant;
+	EXECUTE format('SELECT ARRAY(%s)', query) INTO result;
+	result := concat_ws(' ', result, searched(plan_of(query)));
+	RAISE SQLSTATE 'P0099';
+EXCEPTION WHEN SQLSTATE 'P0099' THEN
+	RETURN result;
+END $$;
+SELECT definitions, policy, restrictive, rest,
+	search('part', definitions, policy, restrictive, rest),
+	search('t', definitions, policy, restrictive, rest)
+FROM (VALUES
+	('{"hnsw (owner, v vector_l2_ops)"}'::text[], 'owner = current_user::text', 'true', ''),
+	('{"ivfflat (owner, v vector_l2_ops)"}', 'current_user::text = owner', 'id > 2', ''),
+	('{"hnsw (name, v vector_l2_ops)"}', 'name IN (current_user::text, ''y'')', 'true', ''),
+	('{"hnsw (owner COLLATE \"POSIX\", v vector_l2_ops)"}', 'owner = ''x''', 'true', ''),
+	('{"ivfflat (owner, v vector_l2_ops)"}', 'owner = current_user::text', 'true',
+		'WHERE owner = ''x'''),
+	('{"hnsw (owner, v vector_l2_ops)"}', 'true', 'true', 'WHERE owner = current_user::text'),
+	('{"hnsw (owner COLLATE \"POSIX\", v vector_cosine_ops)", "hnsw (owner, v vector_l2_ops)"}',
+		'owner = current_user::text', 'true', ''),
+	('{"ivfflat (region, v vector_l2_ops)"}', 'region = ''north''', 'true', ''),
+	('{"ivfflat (region, v vector_l2_ops)"}', 'region = ''north''', 'id > 2', ''),
+	('{"ivfflat (owner, region, v vector_l2_ops)"}', 'region = ''north''',
+		'owner = current_user::text', '')) cases (definitions, policy, restrictive, rest);
+CREATE INDEX words ON part USING inverted (owner, words);
+CREATE POLICY own ON part USING (owner = current_user::text);
+SET ROLE regress_tenant;
+SELECT searched(plan_of($$SELECT id FROM part
+	ORDER BY words <#> bm25_query('part', 'simple', 'w1') LIMIT 3$$));
+RESET ROLE;
+DROP TABLE t;
+DROP TYPE region;
+DROP FUNCTION indexes, search;
 DROP ROLE regress_tenant, regress_auditor;
 DROP FUNCTION searched, rows_removed, buffers, plan_of;
