@@ -152,7 +152,7 @@ extern double row_source_advance(RowSource *source, VectorScan *so);
 /* full_scan.c */
 
 /* ScanMethods.add_vectorless */
-extern void full_scan_vectorless(VectorScan *so);
+extern void full_scan_vectorless(VectorScan *so, bool is_null);
 /* Goes back to the start of the index. */
 extern void full_scan_begin(FullScan *full_scan, VectorScan *so);
 /*

@@ -21,13 +21,14 @@ typedef struct Matches
 } Matches;
 
 /* A TidVisitor. */
-static void
+static bool
 add_to_bitmap(void *arg, ItemPointerData *tids, int n)
 {
 	Matches *matches = arg;
 
 	tbm_add_tuples(matches->bitmap, tids, n, matches->needs_recheck);
 	matches->ntids += n;
+	return true;
 }
 
 /*

@@ -122,12 +122,12 @@ list_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
 	const Listing *listing = walk->arg;
 	ItemPointerData tid;
 
-	if (!inverted_row_is_among(&cursor->row, listing->kind, listing->keys) ||
+	if (walk->is_stopped || !inverted_row_is_among(&cursor->row, listing->kind, listing->keys) ||
 		!inverted_tid_is_wanted(cursor->tid, listing->skips_killed) ||
 		(listing->query != NULL && !has_any_term(&cursor->row.terms, listing->query)))
 		return;
 	tid = inverted_tid(walk->store, cursor->address.block, cursor->tid);
-	listing->visit(listing->arg, &tid, 1);
+	walk->is_stopped = !listing->visit(listing->arg, &tid, 1);
 }
 
 /* A ListVisitor. `arg` is Listing.marks. */
@@ -161,7 +161,7 @@ list_segment(InvertedWalk *walk, const InvertedSegment *segment)
 			? !inverted_visit_terms(segment, listing->keys, listing->query, mark_rows, marks)
 			: !inverted_visit_kind(segment, listing->keys, listing->kind, mark_rows, marks))
 		return false;
-	for (uint32 row = next_marked(marks, 0, nrows); row < nrows;)
+	for (uint32 row = next_marked(marks, 0, nrows); row < nrows && !walk->is_stopped;)
 	{
 		ItemPointerData tids[ROWS_PER_PAGE(false)];
 		RowPage rows;
@@ -175,7 +175,7 @@ list_segment(InvertedWalk *walk, const InvertedSegment *segment)
 				tids[n++] =
 					inverted_tid(walk->store, rows.address.block, rows.tids[row - rows.first]);
 		page_unlock(buffer);
-		listing->visit(listing->arg, tids, n);
+		walk->is_stopped = !listing->visit(listing->arg, tids, n);
 	}
 	return true;
 }

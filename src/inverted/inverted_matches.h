@@ -39,8 +39,8 @@ typedef struct WordStatistics
 extern void inverted_add_statistics(Relation index, const KeySet *keys, const QueryTerms *query,
 									WordStatistics *sum);
 
-/* Receives n TIDs, in any order. No page is locked. */
-typedef void (*TidVisitor)(void *arg, ItemPointerData *tids, int n);
+/* Receives n TIDs, in any order, and returns false if it needs no more. No page is locked. */
+typedef bool (*TidVisitor)(void *arg, ItemPointerData *tids, int n);
 
 /*
  * Visits the rows that have at least one term of the query. For a tsvector, these are exactly the

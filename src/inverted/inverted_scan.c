@@ -155,36 +155,23 @@ inverted_advance(CandidateSource *source, VectorScan *so)
 	return true;
 }
 
-typedef struct VectorlessRows
-{
-	VectorScan *so;
-	bool is_null;
-	TidSet *added;
-} VectorlessRows;
-
-/* A TidVisitor. `arg` is a VectorlessRows. */
-static void
+/* A TidVisitor. `arg` is the scan. */
+static bool
 add_vectorless_tids(void *arg, ItemPointerData *tids, int n)
 {
-	const VectorlessRows *rows = arg;
-
 	for (int i = 0; i < n; i++)
-		if (note_row(rows->so, rows->added, &tids[i]))
-			rows_add_vectorless(rows->so, (RowPlace){NODE_NONE}, &tids[i], rows->is_null);
+		if (!vectorless_add(arg, (RowPlace){NODE_NONE}, &tids[i]))
+			return false;
+	return true;
 }
 
 static void
-inverted_add_vectorless(VectorScan *so)
+inverted_add_vectorless(VectorScan *so, bool is_null)
 {
-	const InvertedSource *inverted = (const InvertedSource *) so->search;
-	VectorlessRows rows = {.so = so, .added = tidset_create(so->scan_cxt)};
+	const InvertedQuery *query = &((const InvertedSource *) so->search)->query;
 
-	for (int i = inverted->store.scoring == SCORING_COSINE ? 0 : 1; i < 2; i++)
-	{
-		rows.is_null = i == 1;
-		inverted_visit_vectorless(so->desc->indexRelation, inverted->query.keys, rows.is_null,
-								  inverted->query.skips_killed, add_vectorless_tids, &rows);
-	}
+	inverted_visit_vectorless(so->desc->indexRelation, query->keys, is_null, query->skips_killed,
+							  add_vectorless_tids, so);
 }
 
 static void

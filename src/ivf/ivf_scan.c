@@ -84,6 +84,9 @@ typedef struct SeenRow
 	char status;
 } SeenRow;
 
+/* Memory that a step needs for each row that it keeps. Its arrays grow by doubling. */
+#define BYTES_PER_HIT (2 * sizeof(IvfHit) + 2 * sizeof(SeenRow) + sizeof(ScanResult))
+
 #define SH_PREFIX seen
 #define SH_ELEMENT_TYPE SeenRow
 #define SH_KEY_TYPE ItemPointerData
@@ -296,9 +299,7 @@ add_result(IvfSource *ivf, VectorScan *so, const IvfHit *hit, const ItemPointerD
 	const IvfQuery *query = &ivf->search->query;
 	bool is_bound = so->query.given && query->by_vector == NULL;
 
-	if (!so->query.given)
-		dist = 0;
-	else if (query->by_vector == NULL)
+	if (query->by_vector == NULL)
 		dist = hit->lower > LEAST_PRODUCT ? hit->lower * query->unit : -INFINITY;
 	if (is_bound && so->order.is_lazy && isfinite(dist))
 		dist = scan_lazy_bound(so, dist, (hit->upper - hit->lower) / 2 * query->unit);
@@ -309,8 +310,11 @@ add_result(IvfSource *ivf, VectorScan *so, const IvfHit *hit, const ItemPointerD
 		reader_request(&so->table_pages, ItemPointerGetBlockNumber(tid));
 }
 
-/* Adds the rows of the hits to the results, except those that have been added before. */
-static void
+/*
+ * Adds the rows of the hits to the results, except those that have been added before. Rows without
+ * a vector go to the output instead, and it returns false once that has enough of them.
+ */
+static bool
 add_results(IvfSource *ivf, VectorScan *so)
 {
 	const IvfLevelSearch *leaves = &ivf->search->leaves;
@@ -343,13 +347,50 @@ add_results(IvfSource *ivf, VectorScan *so)
 			seen->slot = hits[i].slot;
 			seen->segment = hits[i].segment;
 			seen->size_class = hits[i].size_class;
-			if (!found && ivf->keys.kind != IVF_ROW_VECTOR)
-				rows_add_vectorless(so, (RowPlace){NODE_NONE}, &tids[i],
-									ivf->keys.kind == IVF_ROW_NULL);
-			else if (!found)
+			if (found)
+				continue;
+			if (ivf->keys.kind == IVF_ROW_VECTOR)
 				add_result(ivf, so, &hits[i], &tids[i], distances[i]);
+			else if (!vectorless_add(so, (RowPlace){NODE_NONE}, &tids[i]))
+				return false;
 		}
 	}
+	return true;
+}
+
+/*
+ * Adds the rows of the kind ivf->keys.kind to the scan's output, which can spill to disk. Reads one
+ * leaf at a time. The scan recognizes the rows that it gets twice.
+ */
+static void
+output_range(IvfSource *ivf, VectorScan *so)
+{
+	IvfSearch *search = ivf->search;
+
+	find_range(ivf, so);
+	visited_reset(&ivf->read, ivf->range->whole.n + ivf->range->mixed.n);
+	do
+	{
+		const WantedLeaves *range = ivf->range;
+
+		search->changed = false;
+		for (int i = 0; i < range->whole.n + range->mixed.n; i++)
+		{
+			bool is_whole = i < range->whole.n;
+
+			ivf_level_begin_within(&search->leaves, 0, INFINITY);
+			scan_in_range(ivf,
+						  is_whole ? &range->whole.refs[i] : &range->mixed.refs[i - range->whole.n],
+						  1, is_whole);
+			if (ivf->seen != NULL)
+				seen_destroy(ivf->seen);
+			ivf->seen = seen_create(so->scan_cxt, search->leaves.nhits, NULL);
+			if (!add_results(ivf, so) ||
+				(ivf->keys.kind == IVF_ROW_VECTOR && !scan_output_results(so)))
+				return;
+		}
+		follow_replacements(ivf, so);
+	} while (search->changed);
 }
 
 static float
@@ -369,7 +410,8 @@ deviations_for(const IvfSource *ivf)
 /*
  * Searches the leaves that the step has not read, and adds the nearest rows to the results. Returns
  * false instead if the leaves that it needs cost more than pre-filtering, which computes the
- * distance of each row in the TID set.
+ * distance of each row in the TID set. Also returns false if a range has more rows at the threshold
+ * than fit in memory. It has then ended the scan by output_range().
  */
 static bool
 search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
@@ -379,6 +421,8 @@ search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
 	double more = ivf->nleaves;
 
 	ivf_level_begin(leaves, 0, ROWS_RESERVE * aim->rank, deviations_for(ivf));
+	if (ivf->range != NULL)
+		leaves->most_hits = Max(scan_memory(so) / BYTES_PER_HIT, 2 * leaves->wanted);
 	do
 	{
 		if (Min(more, search->meta.nleaves) - ivf->nleaves >
@@ -388,7 +432,13 @@ search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
 		scan_leaves(ivf);
 		more = ceil(Min(more_leaves(ivf, so, aim), most));
 	} while (more > ivf->nleaves && !search->has_all && !search->changed);
-	add_results(ivf, so);
+	if (leaves->nhits > leaves->most_hits)
+	{
+		results_leave_out_returned(&so->results);
+		output_range(ivf, so);
+		return false;
+	}
+	(void) add_results(ivf, so);
 	if (leaves->nhits < leaves->npassing && so->query.given)
 		ivf->source.horizon = Min(ivf->source.horizon, leaves->threshold * search->query.unit);
 	ivf->complete &= leaves->nhits == leaves->npassing;
@@ -482,42 +532,13 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 	return found;
 }
 
-/* Adds the rows of the kind ivf->keys.kind, which have no vector. Reads one leaf at a time. */
 static void
-add_kind_of_rows(IvfSource *ivf, VectorScan *so)
-{
-	IvfSearch *search = ivf->search;
-
-	find_range(ivf, so);
-	visited_reset(&ivf->read, ivf->range->whole.n + ivf->range->mixed.n);
-	do
-	{
-		const WantedLeaves *range = ivf->range;
-
-		search->changed = false;
-		for (int i = 0; i < range->whole.n + range->mixed.n; i++)
-		{
-			bool is_whole = i < range->whole.n;
-
-			ivf_level_begin_within(&search->leaves, 0, INFINITY);
-			scan_in_range(ivf,
-						  is_whole ? &range->whole.refs[i] : &range->mixed.refs[i - range->whole.n],
-						  1, is_whole);
-			add_results(ivf, so);
-		}
-		follow_replacements(ivf, so);
-	} while (search->changed);
-}
-
-static void
-ivf_add_vectorless(VectorScan *so)
+ivf_add_vectorless(VectorScan *so, bool is_null)
 {
 	IvfSource *ivf = (IvfSource *) so->search;
 
-	ivf->seen = seen_create(so->scan_cxt, EXPECTED_LIMIT, NULL);
-	for (ivf->keys.kind = IVF_ROW_ZERO; ivf->keys.kind <= IVF_ROW_NULL; ivf->keys.kind++)
-		if (!(so->state->flags & (ivf->keys.kind == IVF_ROW_ZERO ? META_NO_ZERO : META_NO_NULL)))
-			add_kind_of_rows(ivf, so);
+	ivf->keys.kind = is_null ? IVF_ROW_NULL : IVF_ROW_ZERO;
+	output_range(ivf, so);
 }
 
 static void

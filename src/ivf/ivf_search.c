@@ -150,6 +150,7 @@ ivf_level_begin(IvfLevelSearch *level_search, int level, double wanted, float de
 		.deviations = deviations,
 		.threshold = INFINITY,
 		.hits = level_search->hits,
+		.most_hits = INFINITY,
 		.size = level_search->size,
 		.best = level_search->best,
 		.best_size = level_search->best_size,
@@ -664,7 +665,8 @@ ivf_level_scan(IvfSearch *search, IvfLevelSearch *level_search, const ListRef *l
 	for (int i = 0; i < n; i++)
 		add_task(search, (SegmentTask){lists[i], level_search->nlists++, 1});
 	/* the tasks from n on are the further segments of lists */
-	for (int next = 0, further = n; next < n || further < batch->ntasks;)
+	for (int next = 0, further = n;
+		 (next < n || further < batch->ntasks) && level_search->nhits <= level_search->most_hits;)
 	{
 		int size = next < n ? (int) Min(batch->tasks[next].rank + 1, MAX_BATCH) : 0;
 
@@ -676,6 +678,8 @@ ivf_level_scan(IvfSearch *search, IvfLevelSearch *level_search, const ListRef *l
 		while (batch->n < MAX_BATCH && further < batch->ntasks)
 			open_task(search, level_search, batch->tasks[further++]);
 		scan_batch(search, level_search);
+		if (level_search->nhits > level_search->most_hits)
+			apply_threshold(level_search);
 	}
 	apply_threshold(level_search);
 }

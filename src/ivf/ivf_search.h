@@ -62,6 +62,7 @@ typedef struct IvfLevelSearch
 	float threshold;
 	IvfHit *hits;
 	int nhits;
+	double most_hits; /* no further list is scanned once there are more; INFINITY at first */
 	int size;
 	float *best; /* the `wanted` least upper bounds, as a heap with the greatest first */
 	int nbest;

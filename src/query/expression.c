@@ -421,6 +421,13 @@ expr_plus(Node *a, Node *b)
 	return (Node *) sum;
 }
 
+Node *
+expr_minus(Node *a, Node *b)
+{
+	return (Node *) makeFuncExpr(F_INT8MI, INT8OID, list_make2(a, b), InvalidOid, InvalidOid,
+								 COERCE_EXPLICIT_CALL);
+}
+
 /* Stored in `location` to identify a result of expr_with_unreached(). The parser never sets it. */
 #define UNREACHED_MARK (-2)
 

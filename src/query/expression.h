@@ -76,6 +76,9 @@ extern Node *expr_minmax(MinMaxOp op, Node *value, int64 limit);
 /* Returns the expression `a + b`, or `+ b` if a is NULL. */
 extern Node *expr_plus(Node *a, Node *b);
 
+/* Returns the int8 expression `a - b`. */
+extern Node *expr_minus(Node *a, Node *b);
+
 /*
  * Returns a coalesce() that means `condition IS TRUE`. Its further arguments are the conditions in
  * `unreached`, which are planned with it but never evaluated.

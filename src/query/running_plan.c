@@ -19,11 +19,19 @@
 #include "query/order.h"
 #include "query/running_plan.h"
 #include "tcop/pquery.h"
+#include "utils/guc.h"
+
+/* Number of leading rows that a stepwise scan sorts together: those of a search's first step. */
+#define STEPWISE_LIMIT 10
+
+/* The beginning of the application_name of Citus's connections to its workers. */
+#define CITUS_SESSION "citus_internal"
 
 /* A query that the executor runs. */
 typedef struct RunningQuery
 {
 	QueryDesc *query;
+	bool is_cursor;
 	double rows; /* row count of a cursor's current FETCH; ALL_ROWS for other queries */
 } RunningQuery;
 
@@ -232,6 +240,10 @@ look_up(IndexScanDesc scan, PlanState *node)
 		found->is_fetched = true;
 	}
 	found->is_direct &= found->limit != NULL;
+	/* postgres_fdw sends each query as a cursor */
+	found->is_stepwise =
+		found->limit != NULL &&
+		(running.is_cursor || strncmp(application_name, CITUS_SESSION, strlen(CITUS_SESSION)) == 0);
 	return *found;
 }
 
@@ -259,21 +271,38 @@ running_nodes_above(PlanState *node)
 	return look_up(NULL, node);
 }
 
-double
-running_limit(const ScanNodes *nodes)
-{
-	if (nodes->limit == NULL)
-		return nodes->rows;
-	return nodes->page->noCount ? ALL_ROWS : (double) nodes->page->count;
-}
-
-double
-running_offset(const ScanNodes *nodes)
+/* Returns the OFFSET that the query has, or that a rewrite has added to a copy of its LIMIT. */
+static double
+given_offset(const ScanNodes *nodes)
 {
 	if (nodes->limit == NULL)
 		return 0;
 	return (double) (nodes->page == nodes->limit ? nodes->limit->offset
 												 : nodes->limit->count - nodes->page->count);
+}
+
+double
+running_limit(const ScanNodes *nodes)
+{
+	if (nodes->limit == NULL)
+		return nodes->rows;
+	if (nodes->page->noCount)
+		return ALL_ROWS;
+	return nodes->is_stepwise ? STEPWISE_LIMIT : (double) nodes->page->count;
+}
+
+double
+running_offset(const ScanNodes *nodes)
+{
+	if (!nodes->is_stepwise || nodes->page->noCount)
+		return given_offset(nodes);
+	return Max(given_offset(nodes) + (double) nodes->page->count - STEPWISE_LIMIT, 0);
+}
+
+bool
+running_takes_late_rows(const ScanNodes *nodes)
+{
+	return given_offset(nodes) == 0;
 }
 
 EState *
@@ -299,7 +328,7 @@ run_query(EXECUTOR_RUN_PARAMETERS)
 	bool is_cursor = ActivePortal != NULL && ActivePortal->queryDesc == query &&
 					 (ActivePortal->cursorOptions & CURSOR_OPT_FAST_PLAN);
 
-	running = (RunningQuery){query, is_cursor && count > 0 ? (double) count : ALL_ROWS};
+	running = (RunningQuery){query, is_cursor, is_cursor && count > 0 ? (double) count : ALL_ROWS};
 	PG_TRY();
 	{
 		if (previous_executor_run)
@@ -323,7 +352,7 @@ finish_query(QueryDesc *query)
 {
 	RunningQuery outer = running;
 
-	running = (RunningQuery){query, ALL_ROWS};
+	running = (RunningQuery){query, false, ALL_ROWS};
 	PG_TRY();
 	{
 		if (previous_executor_finish)

@@ -35,6 +35,11 @@ typedef struct ScanNodes
 	double fraction;    /* share of the LIMIT expected from this scan; < 1 under Merge Append */
 	double rows;        /* if `limit` is NULL: minimum number of rows that are read, or ALL_ROWS */
 	bool is_fetched;    /* no plan node ends the scan; `rows` is what the client fetches first */
+	/*
+	 * The query may be another server's request to a shard, whose LIMIT includes an unknown OFFSET.
+	 * So the first rows must not depend on it.
+	 */
+	bool is_stepwise;
 } ScanNodes;
 
 /*
@@ -58,12 +63,19 @@ extern ScanNodes running_nodes_above(PlanState *node);
 
 /*
  * Returns the count of the LIMIT above a scan, without its OFFSET; ALL_ROWS for LIMIT NULL. If
- * there is no LIMIT, returns the minimum number of rows that the query reads from the scan.
+ * there is no LIMIT, returns the minimum number of rows that the query reads from the scan. With
+ * ScanNodes.is_stepwise, any LIMIT counts as one of 10 rows, and the others count as its OFFSET.
  */
 extern double running_limit(const ScanNodes *nodes);
 
 /* Returns the OFFSET of the Limit node above a scan, or 0 if there is none. */
 extern double running_offset(const ScanNodes *nodes);
+
+/*
+ * Returns true if a scan that runs out of rows may return those that it has found out of order.
+ * With an OFFSET, they would shift rows of the previous page into this one.
+ */
+extern bool running_takes_late_rows(const ScanNodes *nodes);
 
 /* Returns the executor's state of the innermost running query; NULL if there is none. */
 extern EState *running_estate(void);

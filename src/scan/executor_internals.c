@@ -208,3 +208,12 @@ internals_next_row(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot, It
 	ExecStoreBufferHeapTuple(&cursor->rows[cursor->next_row++], slot, cursor->buffer);
 	return true;
 }
+
+void
+internals_stop_cursor(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot)
+{
+	Assert(cursor->only == NULL);
+	ExecClearTuple(slot);
+	reader_unpin(&so->table_pages, cursor->buffer);
+	page_sequence_end(&cursor->pages);
+}

@@ -55,5 +55,7 @@ typedef struct TableCursor
  */
 extern bool internals_next_row(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot,
 							   ItemPointerData *tid);
+/* Ends a cursor without `only` before its last row: clears the slot, and releases the pin. */
+extern void internals_stop_cursor(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot);
 
 #endif /* HNSWC_EXECUTOR_INTERNALS_H */

@@ -53,7 +53,7 @@ results_add(ScanResults *results, NodeId element, double dist, const ItemPointer
 	ScanResult *result = MemoryContextAlloc(results->cxt, sizeof(ScanResult));
 
 	Assert(element != NODE_NONE || (duplicates == NODE_NONE && ItemPointerIsValid(heap_tid)));
-	result->dist = isnan(dist) ? INFINITY : dist;
+	result->dist = results->are_unordered ? 0 : isnan(dist) ? INFINITY : dist;
 	result->heap_tid = *heap_tid;
 	ItemPointerSetInvalid(&result->second_tid);
 	result->element = element;

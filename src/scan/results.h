@@ -57,6 +57,8 @@ typedef struct ScanResults
 	pairingheap *heap; /* ScanResult, nearest first */
 	/* nearest results, set aside from `heap` while the scan looks at the following ones */
 	List *held;
+	/* there is no query vector, so all rows get the distance 0, whatever their source computes */
+	bool are_unordered;
 	/* results taken from `heap` since the scan started, restarted or changed its filter strategy */
 	uint64 ntaken;
 	double last_dist;    /* distance of the last result taken */

@@ -120,6 +120,7 @@ attach_to_plan(VectorScan *so)
 	PlanState *node;
 
 	so->nodes = running_nodes(so->desc, so->filter != NULL ? so->filter->node : NULL);
+	so->nodes.is_stepwise &= !so->state->params.kind->is_exact;
 	node = so->nodes.node;
 	if (node != NULL && node->plan->qual != NIL)
 		so->cutoff = cutoff_find(node, so->nodes.order, RelationGetRelid(so->desc->indexRelation));
@@ -149,6 +150,10 @@ start_order(const VectorScan *so)
 	ScanOrder order = {.floor = -INFINITY, .last_dist = -INFINITY};
 
 	order.limit = running_limit(&so->nodes);
+	/* a cursor may be read to its end, and would lack the rows that are found after a FETCH */
+	if (so->nodes.is_fetched && !so->state->params.kind->is_exact && so->query.given &&
+		so->settings.iterative_scan == ITERATIVE_SCAN_STRICT)
+		order.limit = ALL_ROWS;
 	if (order.limit > EXPECTED_LIMIT && order.limit < ALL_ROWS)
 		order.limit = Max(ceil(order.limit * fraction), EXPECTED_LIMIT);
 	order.first = order.limit = Max(order.limit, 1);
@@ -192,6 +197,7 @@ scan_start(VectorScan *so)
 	so->cutoff_progress = (CutoffProgress){.limit = NAN, .dist = -INFINITY, .is_near = true};
 	so->is_stopped = false;
 	so->join = (ScanJoin){0};
+	so->vectorless = (VectorlessRows){0};
 	so->exact.target = so->unordered.target = PG_UINT64_MAX;
 	so->nrows = Max(state_estimate_rows(so->state), 1);
 	if (so->quals != NULL)
@@ -199,6 +205,7 @@ scan_start(VectorScan *so)
 	query->given = !(order->sk_flags & SK_ISNULL) &&
 				   element_read_query(so->type, so->state->params.spec.dims, order->sk_argument,
 									  query->vector, &query->terms);
+	so->results.are_unordered = !query->given;
 	if (query->given && !so->type->is_array && so->state->vector_quantizer != NULL)
 		query->by_vector = code_query(so->state->vector_quantizer, query->vector_memory,
 									  query->vector, query->scratch);
@@ -297,8 +304,7 @@ find_result(VectorScan *so, bool allow_bound)
 	{
 		ScanResult *nearest = results_nearest(&so->results);
 
-		if (nearest == NULL ||
-			queue_may_be_nearer(&so->queue, so->query.given ? code_compressed(nearest->dist) : 0))
+		if (nearest == NULL || queue_may_be_nearer(&so->queue, code_compressed(nearest->dist)))
 		{
 			if (!rerank_next(so))
 				return FIND_NONE;
@@ -348,6 +354,21 @@ read_table(VectorScan *so, int left_out)
 		rows_sort_table(so, left_out);
 }
 
+/* Adds a result of one row to the output, if it passes the filter and is not in results.done. */
+static void
+output_result(VectorScan *so, ScanResult result)
+{
+	TidSet *done = so->results.done;
+
+	Assert(result.element == NODE_NONE);
+	if ((done != NULL && tidset_has(done, &result.heap_tid)) ||
+		!(result.is_tested || rows_test(so, (RowPlace){NODE_NONE}, &result.heap_tid)))
+		return;
+	if (done != NULL)
+		tidset_add(done, &result.heap_tid);
+	output_add(&so->output, &result.heap_tid, result.dist);
+}
+
 bool
 scan_output_results(VectorScan *so)
 {
@@ -357,16 +378,14 @@ scan_output_results(VectorScan *so)
 		(void) so->nodes.score->charge(so->nodes.score, INFINITY);
 		return false;
 	}
-	while (!pairingheap_is_empty(so->results.heap))
-	{
-		ScanResult *result = pairingheap_container(ScanResult, heap_node,
-												   pairingheap_remove_first(so->results.heap));
-
-		Assert(result->element == NODE_NONE && !result->is_bound);
-		if (result->is_tested || rows_test(so, (RowPlace){NODE_NONE}, &result->heap_tid))
-			output_add(&so->output, &result->heap_tid, result->dist);
-		pfree(result);
-	}
+	for (const ScanResult *nearest; (nearest = results_nearest(&so->results)) != NULL;)
+		if (nearest->is_bound)
+		{
+			rows_rerank_bounds(so);
+			rows_end_batch(so);
+		}
+		else
+			output_result(so, results_remove(&so->results));
 	return true;
 }
 
@@ -444,8 +463,8 @@ missing_kinds(const VectorScan *so)
 }
 
 /*
- * Adds the rows that the index omits to so->output, after the scan has found all others. Below a
- * score node it only tells that node whether such rows may exist.
+ * Lets the rows without a vector follow, after the scan has found all others. Below a score node it
+ * only tells that node whether such rows may exist.
  */
 static void
 finish_rows(VectorScan *so)
@@ -455,8 +474,8 @@ finish_rows(VectorScan *so)
 	if (so->nodes.score != NULL)
 		so->nodes.score->note_end(so->nodes.score,
 								  missing != 0 ? SCAN_END_INDEXED_ROWS : SCAN_END_ALL_ROWS);
-	else if (missing != 0 && so->cutoff == NULL)
-		rows_add_unindexed(so, missing);
+	else if (so->cutoff == NULL)
+		so->vectorless.kinds = missing;
 }
 
 /* Adds a batch of rows that pass the filter to so->output. Returns FIND_NONE if the scan ends. */
@@ -655,6 +674,17 @@ return_row(VectorScan *so, const ItemPointerData *tid)
 	return true;
 }
 
+/*
+ * Returns true if the scan returns the out-of-order rows in its output, because it has run out of
+ * others to meet the LIMIT. A cutoff allows a shorter result.
+ */
+static bool
+takes_late_rows(const VectorScan *so)
+{
+	return so->order.ended && so->output.nin_order < so->order.first && so->cutoff == NULL &&
+		   running_takes_late_rows(&so->nodes);
+}
+
 bool
 scan_next_row(VectorScan *so)
 {
@@ -671,13 +701,12 @@ scan_next_row(VectorScan *so)
 		{
 			if (so->join.precheck != NULL)
 				return return_row(so, so->join.precheck);
-			if (order->ended)
+			if (!order->ended)
+				fill_output(so);
+			else if (!vectorless_fill_output(so))
 				return false;
-			fill_output(so);
 		}
-		/* drop out-of-order rows, unless the scan has run out of others to meet the LIMIT */
-		if (row.dist >= order->floor &&
-			(!row.out_of_order || (order->ended && so->output.nin_order < order->first)))
+		if (row.dist >= order->floor && (!row.out_of_order || takes_late_rows(so)))
 			break;
 		so->counters.out_of_order++;
 	}

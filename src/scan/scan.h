@@ -119,11 +119,12 @@ typedef struct ScanMethods
 	 */
 	double (*cost_of_all)(const VectorScan *so, double rows);
 	/*
-	 * Calls rows_add_vectorless() once for each row without a vector that has one of the scan's
-	 * keys, in any order and without a page lock. Needed only with IndexState.stores_vectorless. It
-	 * is called after start(), even if so->is_empty.
+	 * Calls vectorless_add() for each row that has one of the scan's keys and a null vector, or
+	 * else a zero vector, until that returns false. The order is the same as long as the index is.
+	 * No page is locked during the calls. Needed only with IndexState.stores_vectorless. It is
+	 * called after start(), even if so->is_empty.
 	 */
-	void (*add_vectorless)(VectorScan *so);
+	void (*add_vectorless)(VectorScan *so, bool is_null);
 
 	/*
 	 * Computes the exact distances of n candidates, at most RERANK_BATCH, and adds them to
@@ -240,6 +241,15 @@ typedef struct CutoffProgress
 	bool is_near; /* at that checkpoint, the limit was expected to end the scan soon */
 } CutoffProgress;
 
+/* The rows with a zero or null vector, which follow all others. See vectorless.c. */
+typedef struct VectorlessRows
+{
+	/* LEFT_OUT_NO_ZERO and LEFT_OUT_NO_NULL: the kinds of which some rows may be left */
+	int kinds;
+	double wanted;  /* number of rows in the present batch; 0 before the first */
+	TidSet *tested; /* rows that need no further test; NULL before the first batch */
+} VectorlessRows;
+
 typedef struct TableReader TableReader;
 
 /* The state of an ordered scan of a vector index (IndexScanDesc.opaque). */
@@ -275,6 +285,7 @@ struct VectorScan
 	ScanResults results;
 	ScanOrder order;
 	ScanJoin join;
+	VectorlessRows vectorless;
 	ScanOutput output;
 	TableReader *table;
 	/* reads heap pages directly; its `rel` is NULL if the table is not a heap */
@@ -304,7 +315,8 @@ extern bool scan_next_row(VectorScan *so);
 /*
  * Tests the rows of so->results and moves those that pass the filter to so->output, which can spill
  * to disk. A search calls this when it is short of memory. It then has to add all its remaining
- * rows and call this again, because its advance() is not called again.
+ * rows and call this again, because its advance() is not called again. After
+ * results_leave_out_returned(), it may add a row twice.
  *
  * Below a score node, returns false instead, and makes that node fall back to its exact plan.
  */
@@ -416,6 +428,22 @@ extern double scan_inline_selectivity(const VectorScan *so);
  * uncertain; `optimistic` then chooses a high estimate instead of the most likely one.
  */
 extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
+
+/* vectorless.c */
+
+/*
+ * Replaces the rows of so->output by the next batch of rows with a zero or null vector, which may
+ * be empty. Returns false if there are no more. They come from an index with
+ * IndexState.stores_vectorless, from the TID set of the rows that pass, or, if the index has no key
+ * columns, from reading the table.
+ */
+extern bool vectorless_fill_output(VectorScan *so);
+/*
+ * For ScanMethods.add_vectorless: adds a row to the batch, if it is visible, passes the filter and
+ * is in no earlier batch. Returns false if the batch is full. `place` is for
+ * CandidateSource.kill_row.
+ */
+extern bool vectorless_add(VectorScan *so, RowPlace place, const ItemPointerData *tid);
 
 /* margins.c */
 

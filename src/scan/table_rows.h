@@ -105,6 +105,8 @@ extern bool rows_add_unordered(CandidateSource *source, VectorScan *so);
 
 /* table_scan.c */
 
+/* Returns true if no setting limits the scan to fewer rows than the table has. */
+extern bool rows_may_return_all(const VectorScan *so);
 /*
  * Returns true if the scan may read the whole table instead of the index: that is possible and
  * safe, and no setting such as hnsw.max_scan_tuples limits the scan to fewer rows.
@@ -118,19 +120,6 @@ extern bool rows_may_read_table(const VectorScan *so);
  * place in the query's order is unknown.
  */
 extern void rows_sort_table(VectorScan *so, int left_out);
-/*
- * Adds the rows that pass the filter but that the index omits to so->output, after all others.
- * `kinds` says which may exist: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero
- * vectors. They come from an index with IndexState.stores_vectorless, from the TID set of the rows
- * that pass, or, if the index has no key columns, from reading the whole table.
- */
-extern void rows_add_unindexed(VectorScan *so, int kinds);
-/*
- * For ScanMethods.add_vectorless: adds a row whose vector is null, or else zero, to the end of
- * so->output, if it is visible and passes the filter. `place` is for CandidateSource.kill_row.
- */
-extern void rows_add_vectorless(VectorScan *so, RowPlace place, const ItemPointerData *tid,
-								bool is_null);
 /*
  * Returns the rows of so->results.tid_set that are visible and pass the filter. Reads whole pages,
  * which suits a lossy TID set. The table must be a heap.

@@ -1,6 +1,6 @@
 /*
  * table_scan.c: reads the whole table for an index scan: to collect the TID set of rows that pass
- * the filter, to sort them by distance, or to find the null and zero vectors that the index omits.
+ * the filter, or to sort them by distance.
  */
 #include "postgres.h"
 
@@ -68,9 +68,8 @@ table_can_be_read(const VectorScan *so)
 		   (so->table->tests_filter || expr_is_built_in((Node *) element_expression(index)));
 }
 
-/* Returns true if no setting limits the scan to fewer rows than the table has. */
-static bool
-may_return_all(const VectorScan *so)
+bool
+rows_may_return_all(const VectorScan *so)
 {
 	return so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
 		   so->settings.max_scan_tuples >=
@@ -81,7 +80,7 @@ may_return_all(const VectorScan *so)
 bool
 rows_may_read_table(const VectorScan *so)
 {
-	return may_return_all(so) && table_can_be_read(so);
+	return rows_may_return_all(so) && table_can_be_read(so);
 }
 
 pg_noreturn static void
@@ -123,69 +122,6 @@ rows_sort_table(VectorScan *so, int left_out)
 		else
 			output_add(&so->output, &tid, marks & LEFT_OUT_ZEROS_FIRST ? -DBL_MAX : DBL_MAX);
 	}
-}
-
-/*
- * Adds the row in so->table->slot to the end of so->output, if it passes the filter and has a null
- * or zero vector. `kinds` says which of the two may exist; see rows_add_unindexed().
- */
-static void
-add_if_unindexed(VectorScan *so, const ItemPointerData *tid, int kinds)
-{
-	Relation index = so->desc->indexRelation;
-	AttrNumber column = index->rd_index->indkey.values[element_column(index)];
-	RowVerdict verdict;
-	double dist;
-
-	if (column > 0 && kinds == LEFT_OUT_NO_NULL && !slot_attisnull(so->table->slot, column))
-		return;
-	verdict = rows_examine(so, FROM_TABLE, &dist);
-	if (verdict == ROW_IS_NULL || verdict == ROW_IS_ZERO)
-		output_add(&so->output, tid, verdict == ROW_IS_NULL ? INFINITY : DBL_MAX);
-}
-
-/* Returns true if the scan has an index condition on the vector, which can only be IS NOT NULL. */
-static bool
-excludes_nulls(const VectorScan *so)
-{
-	int n = so->desc->numberOfKeys;
-
-	/* the conditions are ordered by their columns */
-	return n > 0 && so->desc->keyData[n - 1].sk_attno > so->state->params.nkeys;
-}
-
-void
-rows_add_vectorless(VectorScan *so, RowPlace place, const ItemPointerData *tid, bool is_null)
-{
-	CHECK_FOR_INTERRUPTS();
-	if (is_null && excludes_nulls(so))
-		return;
-	if (!(so->nodes.marks & (is_null ? LEFT_OUT_NULLS_FAIL : LEFT_OUT_ZEROS_FAIL)) &&
-		rows_test(so, place, tid))
-		output_add(&so->output, tid, is_null ? INFINITY : DBL_MAX);
-}
-
-void
-rows_add_unindexed(VectorScan *so, int kinds)
-{
-	ItemPointerData tid;
-
-	if (so->state->stores_vectorless && may_return_all(so))
-		so->methods->add_vectorless(so);
-	else if (so->results.tid_set != NULL)
-	{
-		for (TidCursor cursor = {0}; tidset_read(so->results.tid_set, &cursor, &tid, 1) > 0;)
-		{
-			tidset_read_ahead(so->results.tid_set, &cursor, &so->table_pages, &tid);
-			if (rows_fetch(so, (RowPlace){NODE_NONE}, &tid))
-				add_if_unindexed(so, &tid, kinds);
-		}
-		ExecClearTuple(so->table->slot);
-	}
-	/* the scan has already read the whole index, so reading the table does not cost much more */
-	else if (so->state->params.nkeys == 0 && rows_may_read_table(so))
-		for (TableCursor cursor = {0}; internals_next_row(so, &cursor, so->table->slot, &tid);)
-			add_if_unindexed(so, &tid, kinds);
 }
 
 /*

@@ -41,6 +41,16 @@ page_sequence_begin(PageSequence *sequence, PageReader *reader)
 #endif
 }
 
+void
+page_sequence_end(PageSequence *sequence)
+{
+#ifdef HAVE_READ_STREAMS
+	if (sequence->stream != NULL)
+		read_stream_end(sequence->stream);
+#endif
+	FreeAccessStrategy(sequence->strategy);
+}
+
 Buffer
 page_sequence_next(PageSequence *sequence)
 {
@@ -51,11 +61,10 @@ page_sequence_next(PageSequence *sequence)
 
 		if (BufferIsValid(buffer))
 			return buffer;
-		read_stream_end(sequence->stream);
 	}
 #endif
 	if (sequence->next < sequence->nblocks)
 		return reader_pin_any(sequence->reader, sequence->next++, sequence->strategy);
-	FreeAccessStrategy(sequence->strategy);
+	page_sequence_end(sequence);
 	return InvalidBuffer;
 }

@@ -253,10 +253,12 @@ typedef struct PageSequence
 	struct ReadStream *stream; /* NULL if the pages are pinned by their hints */
 } PageSequence;
 
-/* Starts a sequence. It has to stay at its address, and be read to its end in the same context. */
+/* Starts a sequence. It has to stay at its address, and be ended in the same context. */
 extern void page_sequence_begin(PageSequence *sequence, PageReader *reader);
-/* Returns the next page, pinned. At the end, frees the sequence and returns InvalidBuffer. */
+/* Returns the next page, pinned. After the last, ends the sequence and returns InvalidBuffer. */
 extern Buffer page_sequence_next(PageSequence *sequence);
+/* Ends a sequence before its last page. */
+extern void page_sequence_end(PageSequence *sequence);
 
 /* edit_wal.c */
 

@@ -36,7 +36,9 @@ session reader
 setup		{ SET enable_seqscan = off; SET enable_sort = off; }
 step begin	{ BEGIN ISOLATION LEVEL REPEATABLE READ; }
 step read	{ BEGIN; }
-step open	{ DECLARE c CURSOR FOR SELECT least(id, 1000) AS id FROM items
+# In strict order, the first FETCH would finish the scan.
+step open	{ SET LOCAL hnsw.iterative_scan = relaxed_order;
+	DECLARE c CURSOR FOR SELECT least(id, 1000) AS id FROM items
 	WHERE g = 3 ORDER BY v <-> '[100,3,0]'; }
 step fetch3	{ FETCH 3 FROM c; }
 step rest	{ FETCH ALL FROM c; }

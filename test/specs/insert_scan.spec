@@ -15,7 +15,9 @@ teardown
 session reader
 setup		{ SET enable_seqscan = off; SET enable_sort = off; }
 step begin	{ BEGIN; }
-step open	{ DECLARE c CURSOR FOR SELECT id FROM items ORDER BY v <-> '[0,0,0]'; }
+# In strict order, the first FETCH would finish the scan.
+step open	{ SET LOCAL hnsw.iterative_scan = relaxed_order;
+	DECLARE c CURSOR FOR SELECT id FROM items ORDER BY v <-> '[0,0,0]'; }
 step fetch3	{ FETCH 3 FROM c; }
 step rest	{ FETCH ALL FROM c; }
 step nearest	{ SELECT id FROM items ORDER BY v <-> '[0,0,0]' LIMIT 3; }

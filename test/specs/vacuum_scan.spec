@@ -30,7 +30,9 @@ teardown
 session reader
 setup		{ SET enable_seqscan = off; SET enable_sort = off; }
 step begin	{ BEGIN; }
-step open	{ DECLARE c CURSOR FOR SELECT id, v FROM items ORDER BY v <-> '[0,0,0]'; }
+# In strict order, the first FETCH would finish the scan.
+step open	{ SET LOCAL hnsw.iterative_scan = relaxed_order;
+	DECLARE c CURSOR FOR SELECT id, v FROM items ORDER BY v <-> '[0,0,0]'; }
 step fetch1	{ FETCH 1 FROM c; }
 step fetch3	{ FETCH 3 FROM c; }
 step skip	{ SELECT * FROM rest('c', 40); }

@@ -39,6 +39,14 @@ CREATE VIEW cursors AS SELECT query, fetched(query) FROM unnest(ARRAY[
 	'SELECT id FROM t ORDER BY (#) * CASE WHEN id < 9 THEN 0.9 ELSE 1 END LIMIT ALL',
 	'SELECT id FROM t ORDER BY # LIMIT 30']) query;
 TABLE cursors;
+SET enable_seqscan = off;
+TABLE cursors;
+SET enable_sort = off;
+SET cursor_tuple_fraction = 1;
+TABLE cursors;
+RESET enable_seqscan;
+RESET enable_sort;
+RESET cursor_tuple_fraction;
 INSERT INTO t VALUES (4002, NULL);
 TABLE cursors;
 SELECT searched(plan_of($$DECLARE c CURSOR FOR
@@ -90,5 +98,18 @@ SELECT method, predicate, ids, index
 FROM (VALUES ('hnsw', 'vector'), ('ivfflat', 'vector'), ('inverted', 'sparsevec')) k (method, type),
 	unnest('{true,id % 2 = 0,is_live(id)}'::text[]) predicate, filled(method, type, predicate)
 ORDER BY 1, predicate COLLATE "C", 3, 4;
+
+-- An empty or null query fills the LIMIT, although the rows come from two sources.
+CREATE TABLE t AS SELECT i AS id, i % 4 AS k,
+	format('{%s:1,%s:2}/50', 1 + i % 9, 10 + i % 31)::sparsevec(50) AS v
+	FROM generate_series(1, 20000) i;
+ANALYZE t;
+CREATE INDEX plain ON t USING inverted (v sparsevec_cosine_ops);
+SELECT count(*) FROM (SELECT id FROM t WHERE id % 400 = 2 ORDER BY v <=> '{}/50' LIMIT 40) s;
+DROP INDEX plain;
+CREATE INDEX ON t USING inverted (k, v sparsevec_cosine_ops);
+SELECT count(*) FROM (SELECT id FROM t WHERE k = 2 AND id % 400 = 2
+	ORDER BY v <=> (SELECT NULL::sparsevec) LIMIT 40) s;
+DROP TABLE t;
 DROP FUNCTION noise, fetched, is_live, filled CASCADE;
 DROP FUNCTION searched, rows_removed, buffers, plan_of;

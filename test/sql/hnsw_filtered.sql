@@ -207,6 +207,7 @@ SELECT * FROM walk('g = 3', '[1600, 1500, 1400]', 40, false);
 SELECT * FROM walk('g = 3', '[500, 400, 300]', 40, false);
 -- a cursor that needs more rows than the search finds: each row is returned once
 BEGIN;
+SET LOCAL hnsw.iterative_scan = relaxed_order;
 DECLARE c CURSOR FOR SELECT id FROM w WHERE g = 3 ORDER BY v <-> '[1600, 1500, 1400]';
 CREATE FUNCTION fetch_all() RETURNS TABLE (n int, distinct_rows int) LANGUAGE plpgsql AS $$
 DECLARE

@@ -160,6 +160,7 @@ SET plan_cache_mode = force_generic_plan;
 EXECUTE nearest(test_vector(44, 24));
 RESET plan_cache_mode;
 BEGIN;
+SET LOCAL hnsw.iterative_scan = relaxed_order;
 DECLARE c CURSOR FOR SELECT id FROM t ORDER BY v <-> test_vector(5, 24);
 FETCH 1 FROM c;
 DECLARE d CURSOR FOR SELECT id FROM t ORDER BY v <-> test_vector(6, 24);

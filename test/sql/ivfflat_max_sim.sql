@@ -90,6 +90,7 @@ SELECT condition, size, c.* FROM (VALUES ('true', '10'), ('true', 'ALL'), ('id %
 		condition, size), text_of(2001)) c;
 SELECT count(*), count(DISTINCT id) AS different FROM (SELECT id FROM many
 	ORDER BY max_sim(tokens, (SELECT NULL::vector[])) DESC LIMIT 20000) s;
+SET LOCAL ivfflat.iterative_scan = relaxed_order;
 DECLARE found CURSOR FOR SELECT id FROM many ORDER BY max_sim(tokens, text_of(2001)) DESC;
 MOVE 10 FROM found;
 SELECT max(total_bytes) < 128 * 1024 AS fits FROM pg_backend_memory_contexts

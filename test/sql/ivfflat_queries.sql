@@ -103,6 +103,7 @@ RESET work_mem;
 
 -- a cursor, while its own transaction splits the leaves
 BEGIN;
+SET LOCAL ivfflat.iterative_scan = relaxed_order;
 CREATE FUNCTION fetched(sizes int[]) RETURNS SETOF float8 LANGUAGE plpgsql AS $$
 DECLARE
 	c CURSOR FOR SELECT v <-> test_vector(-1, 8) FROM t ORDER BY 1;

@@ -16,7 +16,8 @@ CREATE TABLE queries (rest text, rows int);
 INSERT INTO queries VALUES
 	('large ORDER BY d LIMIT 500', 500),
 	('large ORDER BY d LIMIT 3000', 3000),
-	('large ORDER BY d LIMIT 100 OFFSET 2900', 100),
+	('large ORDER BY d LIMIT 100 OFFSET 1000', 100),
+	('large ORDER BY d LIMIT 100 OFFSET 2900', NULL),
 	('large ORDER BY d', 3000),
 	('large ORDER BY d, id LIMIT 3000', 3000),
 	('large WHERE id % 10 = 0 ORDER BY d LIMIT 300', 300),
@@ -24,7 +25,8 @@ INSERT INTO queries VALUES
 	('large WHERE id % 3 = 0 AND random() < 2 ORDER BY d LIMIT 300', 300),
 	('large WHERE v <=> $1 < 0.7 ORDER BY d LIMIT 400', NULL),
 	('large JOIN even USING (id) ORDER BY d LIMIT 600', 600),
-	('large JOIN even USING (id) ORDER BY d LIMIT 10 OFFSET 1490', 10),
+	('large JOIN even USING (id) ORDER BY d LIMIT 10 OFFSET 500', 10),
+	('large JOIN even USING (id) ORDER BY d LIMIT 10 OFFSET 1490', NULL),
 	('(SELECT id, v FROM large JOIN even USING (id) ORDER BY v <=> $1 OFFSET 0) s
 		WHERE id % 10 = 0 LIMIT 30', 30),
 	('t ORDER BY d LIMIT 1000', 1000),

@@ -221,6 +221,50 @@ foreach (
 	}
 }
 
+# Other ways to ask for a page, which gets the rows after $2. A shard sees only the sum of the LIMIT
+# and the OFFSET, in a cursor of postgres_fdw or a session of Citus.
+$node->safe_psql(
+	'postgres', q{
+	CREATE FUNCTION page(statement text, q vector, first int, by_cursor bool) RETURNS SETOF int
+	LANGUAGE plpgsql AS $$
+	DECLARE
+		query text := replace(replace(statement, '$2', first::text), '$1', quote_literal(q));
+	BEGIN
+		IF NOT by_cursor THEN
+			RETURN QUERY EXECUTE query;
+			RETURN;
+		END IF;
+		EXECUTE 'DECLARE shard CURSOR FOR ' || query;
+		RETURN QUERY EXECUTE 'FETCH ALL FROM shard';
+		EXECUTE 'CLOSE shard';
+	END $$});
+my $of_shard = 'SELECT * FROM (SELECT id FROM filed ORDER BY v <-> $1 LIMIT $2 + 10) s OFFSET $2';
+foreach (
+	[ 'postgres_fdw', $of_shard, 'true' ],
+	[ 'citus_internal gpid=1', $of_shard, 'false' ],
+	[   'ranks',
+		'SELECT id FROM (SELECT id, row_number() OVER (ORDER BY v <-> $1) AS n FROM filed) s
+			WHERE n BETWEEN $2 + 1 AND $2 + 10', 'false'
+	],
+	[   'the last page of a threshold',
+		'SELECT id FROM filed WHERE v <-> $1 < 2.7 ORDER BY v <-> $1 LIMIT 10 OFFSET $2', 'false'
+	],
+	[   'the last page of a filter',
+		'SELECT id FROM filed WHERE id % 200 = 0 ORDER BY v <-> $1 LIMIT 10 OFFSET $2', 'false'
+	])
+{
+	my ($name, $statement, $by_cursor) = @$_;
+
+	is( $node->safe_psql(
+			'postgres', qq{
+		$settings SET application_name = '$name';
+		SELECT count(*) > 400, count(*) - count(DISTINCT (number, id))
+		FROM generate_series(1, 30) number, generate_series(0, 50, 10) first,
+			page('$statement', noise(-number), first, $by_cursor) id}),
+		't|0',
+		"$name: no row is on two pages");
+}
+
 # The quality does not depend on the LIMIT: each finds about the same share of the nearest rows.
 foreach my $limit (10, 40, 100, 400)
 {

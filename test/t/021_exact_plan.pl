@@ -197,6 +197,7 @@ is( $node->safe_psql(
 		'postgres', qq{
 	$by_index
 	BEGIN;
+	SET LOCAL hnsw.iterative_scan = relaxed_order;
 	DECLARE c CURSOR FOR $fifty;
 	FETCH 2 FROM c;
 	UPDATE docs SET metadata = metadata || '{"late": true}' WHERE id % 3 = 0;

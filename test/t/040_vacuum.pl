@@ -242,6 +242,7 @@ INSERT INTO searches SELECT bool_or(id = :i), count(*) <> count(DISTINCT id)
 BEGIN;
 SET LOCAL enable_seqscan = off;
 SET LOCAL enable_sort = off;
+SET LOCAL hnsw.iterative_scan = relaxed_order;
 DECLARE c CURSOR FOR SELECT id FROM t ORDER BY v <-> test_vector(:i, 32);
 FETCH 10 FROM c;
 \sleep 50 ms

@@ -85,7 +85,8 @@ sub open_cursor
 {
 	my ($node, $query) = @_;
 	my $session = $node->background_psql('postgres', on_error_stop => 0);
-	return ($session, $session->query_safe("BEGIN; DECLARE c CURSOR FOR $query; FETCH c"));
+	return ($session, $session->query_safe("BEGIN; SET LOCAL hnsw.iterative_scan = relaxed_order;
+		DECLARE c CURSOR FOR $query; FETCH c"));
 }
 
 # A filter, or a single FETCH of the rest, would let the cursor find lost rows again in another way.
@@ -220,7 +221,8 @@ foreach my $case (
 	$session->query_safe('SET hnsw.iterative_scan = relaxed_order; SET enable_seqscan = off');
 	# the order shows rows that only the full index scan at the end has found
 	my $as_text = sub { join ' ', $query eq $all_in_key ? sort @_ : @_ };
-	my @rows = split /\n/, $session->query_safe("BEGIN; $query");
+	my @rows = split /\n/, $session->query_safe(
+		"BEGIN; SET LOCAL hnsw.iterative_scan = relaxed_order; $query");
 	# each cursor stops after another number of rows
 	my @stops = grep { $_ % 3 == 1 } 1 .. @rows;
 	my %head =

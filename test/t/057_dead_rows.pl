@@ -226,7 +226,7 @@ sub send_until_waiting
 
 # The filter makes the scan fetch each row. The setting keeps it from reading the whole table.
 $cursor->query_safe(
-	q{BEGIN; SET hnsw.max_scan_tuples = 1;
+	q{BEGIN; SET hnsw.max_scan_tuples = 1; SET LOCAL hnsw.iterative_scan = relaxed_order;
 	DECLARE c CURSOR FOR SELECT FROM race WHERE id > 0 ORDER BY v <-> '[0,0]'; MOVE 2 FROM c});
 sql('VACUUM race');
 $control->query_safe('SELECT pg_advisory_lock(1)');

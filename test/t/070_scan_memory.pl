@@ -146,6 +146,7 @@ is( $node->safe_psql(
 		'postgres', qq{
 	$by_index
 	BEGIN;
+	SET LOCAL hnsw.iterative_scan = relaxed_order;
 	DECLARE c CURSOR FOR $nearest;
 	MOVE 15 FROM c;
 	DELETE FROM equal WHERE id % 2 = 0;
@@ -183,6 +184,7 @@ is( $node->safe_psql(
 		WHERE lower(repeat('a', 1000) || id::text) LIKE 'a%';
 	$by_index
 	BEGIN;
+	SET LOCAL hnsw.iterative_scan = relaxed_order;
 	DECLARE c CURSOR FOR SELECT id > 0 FROM t
 		WHERE v <-> any_vector(1) > 3.2 AND lower(repeat('a', 1000) || id::text) LIKE 'a%'
 		ORDER BY v <-> any_vector(1);

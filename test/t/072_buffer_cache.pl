@@ -155,6 +155,8 @@ sub check_pins
 	{
 		is( $node->safe_psql(
 				'postgres', qq{SET enable_sort = off; SET hnswc.optimistic_reads = off; BEGIN;
+				SET LOCAL hnsw.iterative_scan = relaxed_order;
+				SET LOCAL ivfflat.iterative_scan = relaxed_order;
 				DECLARE c CURSOR FOR SELECT FROM t WHERE $filter ORDER BY v <-> test_vector(0, 64);
 				MOVE 3 FROM c;
 				SELECT relname, count(*) FROM pg_buffercache JOIN pg_class USING (relfilenode)

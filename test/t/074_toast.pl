@@ -40,6 +40,7 @@ foreach my $index ('hnsw (v vector_l2_ops) WITH (rerank = table)', 'ivfflat (v v
 
 is( $node->safe_psql(
 		'postgres', "$indexed; BEGIN;
+		SET LOCAL hnsw.iterative_scan = relaxed_order;
 		DECLARE c CURSOR FOR SELECT id FROM t ORDER BY $distance; MOVE 20 c;
 		SELECT count(*) FROM pg_locks WHERE relation::regclass::text LIKE 'pg_toast.%'; COMMIT"),
 	0,

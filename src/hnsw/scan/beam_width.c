@@ -67,7 +67,8 @@ scan_extra_rows(const VectorScan *so, double wanted)
 	if (so->nodes.score != NULL)
 		return 0;
 	/* a search for the ten neighbors of a row, as in hnswc_recall(), also finds that row */
-	return Max(Min(wanted, so->order.limit) - (EXPECTED_LIMIT + 1), 0);
+	return Max(
+		Min(wanted, so->nodes.is_stepwise ? ALL_ROWS : so->order.limit) - (EXPECTED_LIMIT + 1), 0);
 }
 
 /* Raises an ef_search to the minimum of a scan below a score node. */

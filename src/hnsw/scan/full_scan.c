@@ -113,9 +113,9 @@ read_keys(FullScan *full_scan, VectorScan *so, Candidate *out)
 	return n;
 }
 
-/* Adds the rows in the lists of a key without vectors to the scan's output. */
-static void
-add_lists(VectorScan *so, const KeyRef *key, RowClass rows)
+/* Adds the rows in the lists of a key without vectors. Returns false if the scan has enough. */
+static bool
+add_lists(VectorScan *so, const KeyRef *key)
 {
 	DuplicateCursor cursor = {key->key, key->newest, .owner_is_key = true};
 
@@ -126,26 +126,23 @@ add_lists(VectorScan *so, const KeyRef *key, RowClass rows)
 		int n = rerank_read_duplicates(so, &cursor, &tids);
 
 		for (int i = 0; i < n; i++)
-			rows_add_vectorless(so, place, &tids[i], rows == ROWS_NULL);
+			if (!vectorless_add(so, place, &tids[i]))
+				return false;
 	}
+	return true;
 }
 
 void
-full_scan_vectorless(VectorScan *so)
+full_scan_vectorless(VectorScan *so, bool is_null)
 {
 	GraphSource *graph = graph_source(so);
-	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
+	KeyRef *keys;
+	int n = key_find_all(graph->keys.columns, &graph->pages->reader, so->desc->keyData,
+						 so->desc->numberOfKeys, is_null ? ROWS_NULL : ROWS_ZERO, &keys);
 
-	for (RowClass rows = ROWS_NULL; rows <= ROWS_ZERO; rows++)
-	{
-		KeyRef *keys;
-		int n = key_find_all(graph->keys.columns, &graph->pages->reader, so->desc->keyData,
-							 so->desc->numberOfKeys, rows, &keys);
-
-		for (int i = 0; i < n; i++)
-			add_lists(so, &keys[i], rows);
-	}
-	MemoryContextSwitchTo(old);
+	for (int i = 0; i < n && add_lists(so, &keys[i]); i++)
+		;
+	pfree(keys);
 }
 
 void

@@ -236,10 +236,11 @@ read_row(JoinNode *node, bool *is_out_of_order)
 /*
  * Reads `wanted` (LIMIT + OFFSET) joined rows into node->first, and sorts them. After the first
  * LIMIT rows, an out-of-order row (one that sorts before a row already read) is set aside, because
- * it could shift the rows of earlier result pages. Such rows are added only if the input runs out.
+ * it could shift the rows of earlier result pages. With `takes_late_rows`, such rows are added if
+ * the input runs out.
  */
 static void
-sort_first_rows(JoinNode *node, double wanted)
+sort_first_rows(JoinNode *node, double wanted, bool takes_late_rows)
 {
 	Oid sortop = linitial_oid(((CustomScan *) node->filter.css.ss.ps.plan)->custom_private);
 	Tuplestorestate *out_of_order = NULL;
@@ -255,7 +256,7 @@ sort_first_rows(JoinNode *node, double wanted)
 			tuplesort_puttupleslot(node->first, slot);
 			n++;
 		}
-		else
+		else if (takes_late_rows)
 		{
 			if (out_of_order == NULL)
 				out_of_order = tuplestore_begin_heap(false, false, work_mem);
@@ -293,7 +294,7 @@ start_search(JoinNode *node)
 	 * not allowed in an idle cursor.
 	 */
 	node->filter.allows_prechecks = true;
-	sort_first_rows(node, node->limit + running_offset(&above));
+	sort_first_rows(node, node->limit + running_offset(&above), running_takes_late_rows(&above));
 	node->filter.allows_prechecks = false;
 }
 

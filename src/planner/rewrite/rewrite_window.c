@@ -20,6 +20,9 @@
  * the first k rows and those with the same distance as the last of them: LIMIT ... WITH TIES. The
  * condition on the number remains in the query.
  *
+ * A lower bound, as in rank BETWEEN 21 AND 30, becomes an OFFSET, because no row has a greater
+ * number than its position. The search then knows the size of the page.
+ *
  * Queries are not changed if rows are numbered by partition or by several windows.
  */
 #include "postgres.h"
@@ -117,37 +120,68 @@ is_int8_column(Node *expr, void *arg)
 }
 
 /*
- * Returns true and fills *limit if a condition is column <= k, column < k or column = k, for a
- * bigint column. k has to be constant for the whole query. It also has to be immutable, because it
- * becomes a LIMIT, which is evaluated earlier than the condition.
+ * If a condition compares a bigint column with a value k, fills *bound and returns the B-tree
+ * strategy. Otherwise returns InvalidStrategy. k has to be constant for the whole query. It also
+ * has to be immutable, because it becomes a LIMIT, which is evaluated earlier than the condition.
  */
-static bool
-is_limit(Node *condition, Comparison *limit)
+static int
+find_bound(Node *condition, Comparison *bound)
 {
-	int strategy;
+	return IsA(condition, OpExpr) && comparison_find(condition, is_int8_column, NULL, bound) &&
+				   expr_is_constant(bound->value) && !contain_mutable_functions(bound->value)
+			   ? get_op_opfamily_strategy(bound->opno, INTEGER_BTREE_FAM_OID)
+			   : InvalidStrategy;
+}
 
-	if (!IsA(condition, OpExpr) || !comparison_find(condition, is_int8_column, NULL, limit))
-		return false;
-	strategy = get_op_opfamily_strategy(limit->opno, INTEGER_BTREE_FAM_OID);
-	return strategy != InvalidStrategy && strategy <= BTEqualStrategyNumber &&
-		   expr_is_constant(limit->value) && !contain_mutable_functions(limit->value);
+/* Returns a bound's value as a bigint, but `least` in place of smaller values and of null. */
+static Node *
+value_of(const Comparison *bound, int64 least)
+{
+	return expr_minmax(IS_GREATEST,
+					   coerce_to_target_type(NULL, copyObjectImpl(bound->value),
+											 exprType(bound->value), INT8OID, -1, COERCION_IMPLICIT,
+											 COERCE_IMPLICIT_CAST, -1),
+					   least);
+}
+
+/* If a condition is a lower bound of `rank`, moves that part of a query's LIMIT to its OFFSET. */
+static void
+offset_rank(Query *query, const Var *rank, const List *conditions)
+{
+	ListCell *cell;
+
+	foreach (cell, conditions)
+	{
+		Comparison bound;
+		int strategy = find_bound(lfirst(cell), &bound);
+
+		if (strategy <= BTEqualStrategyNumber || !equal(bound.column, rank))
+			continue;
+		query->limitOffset = strategy == BTGreaterStrategyNumber
+								 ? value_of(&bound, 0)
+								 : expr_minus(value_of(&bound, 1), expr_int8(1));
+		query->limitCount = expr_minmax(
+			IS_GREATEST, expr_minus(query->limitCount, copyObjectImpl(query->limitOffset)), 0);
+		return;
+	}
 }
 
 /*
  * If a condition is rank <= k on a subquery that numbers its rows by distance, adds a LIMIT to the
- * subquery.
+ * subquery. `conditions` are all those of the outer query.
  */
 static void
-limit_rank(const QueryLevel *outer, Node *condition)
+limit_rank(const QueryLevel *outer, Node *condition, const List *conditions)
 {
 	Comparison limit;
+	int strategy = find_bound(condition, &limit);
 	const Var *var;
 	QueryLevel inner;
 	Query *query;
 	TargetEntry *entry;
 	Oid function;
 
-	if (!is_limit(condition, &limit))
+	if (strategy == InvalidStrategy || strategy > BTEqualStrategyNumber)
 		return;
 	var = (const Var *) limit.column;
 	if (!subquery_of(outer, rt_fetch(var->varno, outer->query->rtable), &inner))
@@ -162,12 +196,9 @@ limit_rank(const QueryLevel *outer, Node *condition)
 	function = ((WindowFunc *) entry->expr)->winfnoid;
 	if (function == F_DENSE_RANK_)
 		return;
-	/* Use greatest(k, 0), because a negative LIMIT raises an error. */
-	query->limitCount =
-		expr_minmax(IS_GREATEST,
-					coerce_to_target_type(NULL, copyObject(limit.value), exprType(limit.value),
-										  INT8OID, -1, COERCION_IMPLICIT, COERCE_IMPLICIT_CAST, -1),
-					0);
+	/* a negative LIMIT raises an error */
+	query->limitCount = value_of(&limit, 0);
+	offset_rank(query, var, conditions);
 	if (function == F_ROW_NUMBER)
 	{
 		SortGroupClause *by_rank = makeNode(SortGroupClause);
@@ -189,9 +220,11 @@ void
 rewrite_limit_windows(const QueryLevel *level)
 {
 	const Query *query = level->query;
+	List *conditions = query->commandType == CMD_SELECT && query->jointree != NULL
+						   ? order_conjuncts(query->jointree->quals)
+						   : NIL;
 	ListCell *cell;
 
-	if (query->commandType == CMD_SELECT)
-		foreach (cell, order_conjuncts(query->jointree == NULL ? NULL : query->jointree->quals))
-			limit_rank(level, lfirst(cell));
+	foreach (cell, conditions)
+		limit_rank(level, lfirst(cell), conditions);
 }
