@@ -98,12 +98,15 @@ check_created(Oid object)
 {
 	/* the creator has the relation open, but its catalog rows are not visible yet */
 	Relation relation = RelationIdGetRelation(object);
+	char kind;
 
 	if (relation == NULL)
 		return;
-	if (relation->rd_rel->relkind == RELKIND_INDEX &&
+	kind = relation->rd_rel->relkind;
+	/* a partitioned index is never built, but its future partitions are */
+	if ((kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX) &&
 		kind_by_name(get_am_name(relation->rd_rel->relam)) != NULL &&
-		RelationGetNumberOfBlocks(relation) > 0)
+		(kind == RELKIND_PARTITIONED_INDEX || RelationGetNumberOfBlocks(relation) > 0))
 	{
 		ErrorContextCallback context = {error_context_stack, explain_kept_index, relation};
 

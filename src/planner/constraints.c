@@ -8,8 +8,10 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/pg_constraint.h"
+#include "parser/parsetree.h"
 #include "planner/constraints.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
@@ -27,8 +29,8 @@ is_old(PlannerInfo *root, HeapTuple row)
 	return !is_new;
 }
 
-bool
-constraint_is_old(PlannerInfo *root, Oid table, const char *name)
+static bool
+has_old_check(PlannerInfo *root, Oid table, const char *name)
 {
 	Relation catalog = table_open(ConstraintRelationId, AccessShareLock);
 	ScanKeyData keys[3];
@@ -51,10 +53,10 @@ constraint_is_old(PlannerInfo *root, Oid table, const char *name)
 	return yes;
 }
 
-bool
-constraint_column_is_old(PlannerInfo *root, Oid table, AttrNumber column)
+static bool
+has_old_column(PlannerInfo *root, Oid table, const char *name)
 {
-	HeapTuple row = SearchSysCacheAttNum(table, column);
+	HeapTuple row = SearchSysCacheAttName(table, name);
 	bool yes;
 
 	if (!HeapTupleIsValid(row))
@@ -62,4 +64,33 @@ constraint_column_is_old(PlannerInfo *root, Oid table, AttrNumber column)
 	yes = is_old(root, row);
 	ReleaseSysCache(row);
 	return yes;
+}
+
+/* Applies a test to a table and its children in the plan, which may have been attached later. */
+static bool
+all_are_old(PlannerInfo *root, Index table, const char *name,
+			bool (*test)(PlannerInfo *, Oid, const char *))
+{
+	const RangeTblEntry *rte = planner_rt_fetch(table, root);
+	ListCell *cell;
+
+	foreach (cell, rte->inh ? root->append_rel_list : NIL)
+		if (lfirst_node(AppendRelInfo, cell)->parent_relid == table &&
+			!all_are_old(root, lfirst_node(AppendRelInfo, cell)->child_relid, name, test))
+			return false;
+	return test(root, rte->relid, name);
+}
+
+bool
+constraint_is_old(PlannerInfo *root, Index table, const char *name)
+{
+	return all_are_old(root, table, name, has_old_check);
+}
+
+bool
+constraint_column_is_old(PlannerInfo *root, Index table, AttrNumber column)
+{
+	return all_are_old(root, table,
+					   get_attname(planner_rt_fetch(table, root)->relid, column, false),
+					   has_old_column);
 }

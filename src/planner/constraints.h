@@ -13,8 +13,8 @@
 #include "nodes/pathnodes.h"
 
 /* Returns true if the snapshot sees the last change of a table's constraint with this name. */
-extern bool constraint_is_old(PlannerInfo *root, Oid table, const char *name);
+extern bool constraint_is_old(PlannerInfo *root, Index table, const char *name);
 /* Returns true if the snapshot sees the last change of a column, such as SET NOT NULL. */
-extern bool constraint_column_is_old(PlannerInfo *root, Oid table, AttrNumber column);
+extern bool constraint_column_is_old(PlannerInfo *root, Index table, AttrNumber column);
 
 #endif /* HNSWC_CONSTRAINTS_H */

@@ -112,7 +112,6 @@ rewrite_and_plan(bool with_policy_keys, PLANNER_PARAMETERS)
 	Query *written;
 	bool is_rewritten;
 	bool may_lose_rows = false;
-	List *tables = NIL; /* on which the choice of a parallel plan depends */
 	PlannedStmt *stmt;
 
 	if (!hnsw_rewrite)
@@ -133,18 +132,11 @@ rewrite_and_plan(bool with_policy_keys, PLANNER_PARAMETERS)
 		stmt = plan(PLANNER_ARGUMENTS(parse));
 	if (is_rewritten)
 		plan_walk(stmt, find_other_search, &may_lose_rows);
-	if (stmt->parallelModeNeeded && !allows_parallel(written, &tables))
-	{
-		cursor_options &= ~CURSOR_OPT_PARALLEL_OK;
-		stmt = rewrite_and_plan(with_policy_keys, PLANNER_ARGUMENTS(written));
-	}
-	else if (may_lose_rows)
+	if (may_lose_rows)
 		stmt = plan(PLANNER_ARGUMENTS(written));
 	/* a Gather would compute the keys in advance, too */
 	else if (with_policy_keys && stmt->parallelModeNeeded)
 		stmt = rewrite_and_plan(false, PLANNER_ARGUMENTS(written));
-	stmt->relationOids = list_concat(stmt->relationOids, tables);
-	stmt->dependsOnRole |= tables != NIL;
 	if (inlined != NULL)
 	{
 		stmt->invalItems = list_concat(stmt->invalItems, inlined->invalItems);
@@ -173,10 +165,16 @@ find_last_resort(Plan **plan, void *found)
 static PlannedStmt *
 plan_statement(PLANNER_PARAMETERS)
 {
-	PlannedStmt *stmt =
-		rewrite_and_plan(hnsw_filtered_scan != FILTERED_SCAN_OFF, PLANNER_ARGUMENTS(parse));
+	List *tables = NIL; /* on which the choice of a parallel plan depends */
 	bool has_last_resort = false;
+	PlannedStmt *stmt;
 
+	if ((cursor_options & CURSOR_OPT_PARALLEL_OK) && max_parallel_workers_per_gather > 0 &&
+		!allows_parallel(parse, &tables))
+		cursor_options &= ~CURSOR_OPT_PARALLEL_OK;
+	stmt = rewrite_and_plan(hnsw_filtered_scan != FILTERED_SCAN_OFF, PLANNER_ARGUMENTS(parse));
+	stmt->relationOids = list_concat(stmt->relationOids, tables);
+	stmt->dependsOnRole |= tables != NIL;
 	if (stmt->jitFlags != PGJIT_NONE)
 		plan_walk(stmt, find_last_resort, &has_last_resort);
 	if (has_last_resort)

@@ -74,7 +74,7 @@ unindexed_is_not_null(PlannerInfo *root, const RelOptInfo *rel, AttrNumber colum
 	table = table_open(rte->relid, NoLock);
 	yes = IS_NOT_NULL_COLUMN(table, column);
 	table_close(table, NoLock);
-	return yes && constraint_column_is_old(root, rte->relid, column);
+	return yes && constraint_column_is_old(root, rel->relid, column);
 }
 
 bool

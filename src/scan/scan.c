@@ -676,12 +676,12 @@ return_row(VectorScan *so, const ItemPointerData *tid)
 
 /*
  * Returns true if the scan returns the out-of-order rows in its output, because it has run out of
- * others to meet the LIMIT. A cutoff allows a shorter result.
+ * others to meet the LIMIT.
  */
 static bool
 takes_late_rows(const VectorScan *so)
 {
-	return so->order.ended && so->output.nin_order < so->order.first && so->cutoff == NULL &&
+	return so->order.ended && so->output.nin_order < so->order.first &&
 		   running_takes_late_rows(&so->nodes);
 }
 

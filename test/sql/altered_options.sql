@@ -44,6 +44,11 @@ ALTER TABLE t ALTER k TYPE citext;
 TRUNCATE t;
 SELECT advice FROM hnswc_stats('i');
 DROP TABLE t;
+CREATE TABLE t (k text, v vector(3)) PARTITION BY LIST (k);
+CREATE INDEX i ON t USING hnsw (v vector_l2_ops);
+ALTER TABLE t ALTER v TYPE vector;
+ALTER TABLE t ALTER v TYPE vector(4);
+DROP TABLE t;
 DROP DOMAIN label;
 DROP EXTENSION citext;
 

@@ -75,6 +75,8 @@ CREATE FUNCTION current_tenant() RETURNS int STABLE LANGUAGE plpgsql
 ALTER POLICY own ON t USING (tenant = current_tenant());
 SET ROLE regress_visitor;
 EXECUTE matches;
+SET test.tenant = '';
+SELECT count(*), bm25_query('t', 'simple', 'w2') IS NOT NULL FROM published;
 RESET ROLE;
 DROP SCHEMA bm25_invisible CASCADE;
 DROP ROLE regress_visitor;

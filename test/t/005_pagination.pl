@@ -265,6 +265,23 @@ foreach (
 		"$name: no row is on two pages");
 }
 
+is( $node->safe_psql(
+		'postgres', qq{$settings
+	SELECT count(*) - count(DISTINCT (number, id))
+	FROM generate_series(1, 10) number, generate_series(1, 40) first,
+		page('SELECT id FROM (SELECT id, row_number() OVER (ORDER BY v <-> \$1) AS n FROM filed) s
+			WHERE n = \$2', noise(-number), first, false) id}),
+	0,
+	'single ranks: no row is on two pages');
+# A shard that runs out of rows within a distance returns those that it has found late, too.
+my ($direct, $by_cursor) = map {
+	$node->safe_psql(
+		'postgres', qq{$settings
+		SELECT count(*) FROM generate_series(1, 10) number, page('SELECT id FROM filed
+			WHERE v <-> \$1 < 3 ORDER BY v <-> \$1 LIMIT 5000', noise(-number), 0, $_)})
+} 'false', 'true';
+cmp_ok($by_cursor, '>', 0.95 * $direct, "a range: $by_cursor rows in a cursor, $direct without");
+
 # The quality does not depend on the LIMIT: each finds about the same share of the nearest rows.
 foreach my $limit (10, 40, 100, 400)
 {

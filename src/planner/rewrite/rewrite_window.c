@@ -155,7 +155,7 @@ offset_rank(Query *query, const Var *rank, const List *conditions)
 		Comparison bound;
 		int strategy = find_bound(lfirst(cell), &bound);
 
-		if (strategy <= BTEqualStrategyNumber || !equal(bound.column, rank))
+		if (strategy < BTEqualStrategyNumber || !equal(bound.column, rank))
 			continue;
 		query->limitOffset = strategy == BTGreaterStrategyNumber
 								 ? value_of(&bound, 0)

@@ -44,7 +44,7 @@ check_constraints(PlannerInfo *root, const RelOptInfo *rel)
 		ListCell *cell;
 
 		if (!check->ccvalid || (check->ccnoinherit && rte->inh) ||
-			!constraint_is_old(root, rte->relid, check->ccname))
+			!constraint_is_old(root, rel->relid, check->ccname))
 			continue;
 		/*
 		 * Skip conditions with user-defined code. Constant folding could call their functions,
