@@ -184,6 +184,37 @@ typedef struct BlockEstimates
 	float error[BLOCK_ROWS];
 } BlockEstimates;
 
+/* A 1-bit code, as it is stored; see quantize/one_bit.c. */
+typedef struct OneBitCode
+{
+	float add;
+	float rescale;   /* only its absolute value counts */
+	uint8_t signs[]; /* bit i % 8 of byte i / 8 is set if dimension i is positive */
+} OneBitCode;
+
+/*
+ * A query, prepared for 1-bit codes. With p = scale * dot(signs, q) + offset, a code's estimate is
+ * unit * (its add + add) - weight * its rescale * p. The standard deviation is its rescale * error
+ * * sqrt(square - kept * min(along * p^2, square)), plus `rounding` times the size of the adds.
+ */
+typedef struct SignQuery
+{
+	const int8_t *q; /* n elements, in the order in which `dot` reads them for 1 bit */
+	size_t n;
+	float scale;
+	float offset;
+	float unit;
+	float add;
+	float weight;
+	float error;
+	float square;
+	float kept;
+	float along;
+	float rounding;
+	float least;    /* a deviation must be greater than this */
+	float greatest; /* and all terms together less than this */
+} SignQuery;
+
 /* Maximum number of points of a spanning tree, and of values that `least` finds. */
 #define TREE_MAX_POINTS 256
 
@@ -225,12 +256,12 @@ typedef struct DistanceKernels
 	 */
 	int32_t (*center)(const uint8_t *code, int8_t *q, int bits, size_t n);
 	/*
-	 * For each of `ncodes` bit strings, which start `offset` bytes after codes[k], sets sums[k] to
-	 * the sum of those q[i] for which bit i % 8 of byte i / 8 is set. q is as for `dot`. The
-	 * strings are padded with zeros to a multiple of 64 bits.
+	 * Estimates the distances of `ncodes` 1-bit codes, and the standard deviations of the
+	 * estimates. If float32 cannot hold an estimate, these are -INFINITY and 0. No result is NaN,
+	 * or depends on the other codes.
 	 */
-	void (*selected_sums)(const void *const *codes, size_t ncodes, size_t offset, const int8_t *q,
-						  size_t n, int32_t *sums);
+	void (*sign_distances)(const SignQuery *query, const void *const *codes, size_t ncodes,
+						   float *dist, float *deviation);
 
 	/*
 	 * Sets found[i] to the number of the centroid c with the greatest <x[i], c> + bias(c), for n

@@ -185,26 +185,17 @@ lane_bits(Ints comparison)
 #endif
 }
 
-/* Converts VECTOR_SIZE bits to bytes that are 0 or 1. Bit i % 8 of byte i / 8 becomes byte i. */
-static inline Bytes
-load_bits(const uint8_t *bits)
+static inline Floats
+square_root(Floats x)
 {
 #if defined(KERNELS_AVX512)
-	uint64_t mask;
-
-	memcpy(&mask, bits, sizeof(mask));
-	return (Bytes) _mm512_maskz_mov_epi8(mask, _mm512_set1_epi8(1));
+	return _mm512_sqrt_ps(x);
+#elif defined(KERNELS_AVX2)
+	return _mm256_sqrt_ps(x);
+#elif defined(KERNELS_NEON)
+	return vsqrtq_f32(x);
 #else
-	static const uint8_t bit_of_lane[32] = {1,  2,   4,  8,  16,  32, 64, 128, 1,  2,  4,
-											8,  16,  32, 64, 128, 1,  2,  4,   8,  16, 32,
-											64, 128, 1,  2,  4,   8,  16, 32,  64, 128};
-	static const uint8_t byte_of_lane[32] = {[8 ... 15] = 1, [16 ... 23] = 2, [24 ... 31] = 3};
-	int32_t word = 0;
-	Bytes bytes;
-
-	memcpy(&word, bits, VECTOR_SIZE / 8);
-	bytes = look_up((Bytes) ((Ints){0} + word), *(const BytesAt *) byte_of_lane);
-	return (Bytes) ((bytes & *(const BytesAt *) bit_of_lane) != 0) & 1;
+	return (Floats){sqrtf(x[0]), sqrtf(x[1]), sqrtf(x[2]), sqrtf(x[3])};
 #endif
 }
 
@@ -637,27 +628,67 @@ center(const uint8_t *code, int8_t *q, int bits, size_t n)
 	return sum_ints(sums) + (lanes - (int32_t) n) * middle;
 }
 
-static void
-selected_sums(const void *const *codes, size_t ncodes, size_t offset, const int8_t *q, size_t n,
-			  int32_t *sums)
-{
-	for (size_t k = 0; k < ncodes; k++)
-	{
-		const uint8_t *bits = (const uint8_t *) codes[k] + offset;
-		Ints sum = {0};
-
-		for (size_t i = 0; i < n; i += VECTOR_SIZE)
-			sum =
-				add_pairs(sum, multiply_pairs(load_bits(bits + i / 8), *(const BytesAt *) (q + i)));
-		sums[k] = sum_ints(sum);
-	}
-}
-
 /* Returns the lanes of `a` where a comparison is true, and those of `b` elsewhere. */
 static inline Ints
 choose(Ints comparison, Ints a, Ints b)
 {
 	return (comparison & a) | (~comparison & b);
+}
+
+static inline Floats
+absolute(Floats x)
+{
+	return (Floats) ((Ints) x & INT32_MAX);
+}
+
+/* Number of 1-bit codes whose integer sums are computed before their floats. */
+#define SIGN_BATCH 64
+
+/* Does the work of sign_distances() for at most SIGN_BATCH codes. */
+static inline void
+sign_batch(const SignQuery *query, const void *const *codes, size_t ncodes, float *dist,
+		   float *deviation)
+{
+	const SignQuery s = *query;
+	Ints sums[SIGN_BATCH / LANES];
+	Floats adds[SIGN_BATCH / LANES];
+	Floats rescales[SIGN_BATCH / LANES];
+	size_t last = (ncodes - 1) / LANES;
+
+	sums[last] = (Ints){0};
+	adds[last] = rescales[last] = (Floats){0};
+	for (size_t i = 0; i < ncodes; i++)
+	{
+		const OneBitCode *code = codes[i];
+
+		((int32_t *) sums)[i] = dot_bits(code->signs, s.q, 1, s.n);
+		((float *) adds)[i] = code->add;
+		((float *) rescales)[i] = code->rescale;
+	}
+	for (size_t k = 0; k <= last; k++)
+	{
+		Floats rescale = absolute(rescales[k]);
+		Floats p = s.scale * __builtin_convertvector(sums[k], Floats) + s.offset;
+		Floats along = lesser(s.along * p * p, (Floats){0} + s.square);
+		Floats error = s.error * rescale * square_root(s.square - s.kept * along);
+		Floats terms = s.unit * (absolute(adds[k]) + fabsf(s.add));
+		Floats estimate = s.unit * (adds[k] + s.add) - s.weight * rescale * p;
+		Ints fits = (error > s.least) & (error + terms + absolute(estimate) < s.greatest);
+
+		adds[k] = (Floats) choose(fits, (Ints) estimate, (Ints) ((Floats){0} - INFINITY));
+		rescales[k] = (Floats) (fits & (Ints) (error + s.rounding * terms));
+	}
+	memcpy(dist, adds, ncodes * sizeof(float));
+	memcpy(deviation, rescales, ncodes * sizeof(float));
+}
+
+static void
+sign_distances(const SignQuery *query, const void *const *codes, size_t ncodes, float *dist,
+			   float *deviation)
+{
+	for (size_t i = 0; i < ncodes; i += SIGN_BATCH)
+		sign_batch(query, codes + i, ncodes - i < SIGN_BATCH ? ncodes - i : SIGN_BATCH, dist + i,
+				   deviation + i);
 }
 
 /* Registers in a row of a panel. */
@@ -1305,7 +1336,7 @@ const DistanceKernels KERNELS = {
 	.f32_from_half = f32_from_half,
 	.dot = dot,
 	.center = center,
-	.selected_sums = selected_sums,
+	.sign_distances = sign_distances,
 	.nearest = nearest,
 	.panel_distances = panel_distances,
 	.least = least,

@@ -11,7 +11,6 @@
  * After the rotation, the elements of o are nearly Gaussian. So <s, o> is within a few percent of
  * sqrt(2 n / pi), and the radius and the error need not be stored: both follow from `rescale`.
  */
-#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -42,14 +41,10 @@
 /* Maximum rounding error of an estimate, relative to the sum of its terms' absolute values. */
 #define ROUNDING 1e-6f
 
-/* A 1-bit code, as it is stored. */
-typedef struct OneBitCode
-{
-	float add;       /* as in the longer code */
-	float rescale;   /* r / <s, o>, with the number of the centroid; see centroid_number() */
-	uint8_t signs[]; /* bit i % 8 of byte i / 8 is set if dimension i is positive */
-} OneBitCode;
-
+/*
+ * In a OneBitCode, `add` is as in the longer code. `rescale` is r / <s, o>, with the number of the
+ * centroid; see centroid_number().
+ */
 #define NUMBER_OFFSET offsetof(OneBitCode, rescale)
 
 /* Returns the bytes of the signs of a code with n dimensions. Unused bits are zero. */
@@ -99,45 +94,44 @@ one_bit_encode(const Quantizer *quantizer, const void *code, void *one_bit)
 	set_centroid_number(&out->rescale, code_centroid_of(code));
 }
 
-/* Does the work of one_bit_distances() for codes that have the centroid of the view `query`. */
-static void
-view_distances(const CodeQuery *query, const void *const *codes, int n, float *dist,
-			   float *deviation)
+/* Returns a view's query for 1-bit codes. Prepares it on its first use. */
+static const SignQuery *
+sign_query(const CodeQuery *view)
 {
-	const Quantizer *quantizer = query->quantizer;
+	const Quantizer *quantizer = view->quantizer;
+	SignQuery *query = view_signs(view);
+	const int8_t *levels = view->data;
+	int8_t *q = (int8_t *) query + SIGN_QUERY_HEADER;
+	size_t width = signs_size(quantizer->padded);
 	bool is_l2 = quantizer->spec.metric == METRIC_L2;
-	float unit = (float) query->unit;
+	float unit = (float) view->unit;
 	float weight = is_l2 ? 2 * unit : unit; /* of the residuals' product in the distance */
-	float add = (float) query->add;
-	float square = query->radius * query->radius;
-	float along_weight = PI / 2 / (float) quantizer->padded;
-	/* the product of -1 in each dimension with the query's residual */
-	float offset = query->offset / bits_properties[quantizer->spec.bits].center;
-	int32_t sums[ONE_BIT_BATCH];
 
-	assert(n <= ONE_BIT_BATCH);
-	if (is_l2)
-		add = square;
-	distance->selected_sums(codes, (size_t) n, offsetof(OneBitCode, signs), query->data,
-							quantizer->padded, sums);
-	for (int i = 0; i < n; i++)
-	{
-		const OneBitCode *code = codes[i];
-		float rescale = fabsf(code->rescale);
-		float product = 2 * query->scale * (float) sums[i] + offset;
-		/* the square of the part of the query's residual that is parallel to o */
-		float along = along_weight * product * product;
-		float error =
-			weight * UNIT_DEVIATION * rescale *
-			sqrtf(square - (1 - SQUARE_COSINE_MARGIN) * (along < square ? along : square));
-		float terms = unit * (fabsf(code->add) + fabsf(add));
-		float estimate = unit * (code->add + add) - weight * rescale * product;
-		bool fits =
-			error > CODE_MIN_ESTIMATE && error + terms + fabsf(estimate) < CODE_MAX_ESTIMATE;
-
-		dist[i] = fits ? estimate : -INFINITY;
-		deviation[i] = fits ? error + ROUNDING * terms : 0;
-	}
+	if (query->q != NULL)
+		return query;
+	memset(q, 0, 8 * width + DISTANCE_PADDING);
+	for (size_t j = 0; j < quantizer->padded / 8; j++)
+		for (size_t k = 0; k < 8; k++)
+			q[k * width + j] = levels[8 * j + k];
+	*query = (SignQuery){
+		.q = q,
+		.n = 8 * width,
+		.scale = 2 * view->scale,
+		/* the product of -1 in each dimension with the query's residual */
+		.offset = view->offset / bits_properties[quantizer->spec.bits].center,
+		.unit = unit,
+		.add = is_l2 ? view->radius * view->radius : (float) view->add,
+		.weight = weight,
+		.error = weight * UNIT_DEVIATION,
+		.square = view->radius * view->radius,
+		.kept = 1 - SQUARE_COSINE_MARGIN,
+		/* gives the square of the part of the query's residual that is parallel to o */
+		.along = PI / 2 / (float) quantizer->padded,
+		.rounding = ROUNDING,
+		.least = CODE_MIN_ESTIMATE,
+		.greatest = CODE_MAX_ESTIMATE,
+	};
+	return query;
 }
 
 void
@@ -147,8 +141,9 @@ one_bit_distances(const CodeQuery *query, const void *const *codes, int n, float
 	for (int i = 0, run; i < n; i += run)
 	{
 		run = centroid_run(codes + i, n - i, NUMBER_OFFSET);
-		view_distances(rabitq_view(query, centroid_number(codes[i], NUMBER_OFFSET)), codes + i, run,
-					   dist + i, deviation + i);
+		distance->sign_distances(
+			sign_query(rabitq_view(query, centroid_number(codes[i], NUMBER_OFFSET))), codes + i,
+			(size_t) run, dist + i, deviation + i);
 	}
 }
 

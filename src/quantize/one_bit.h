@@ -10,9 +10,6 @@
 
 #include "quantize/quantizer.h"
 
-/* Maximum number of codes in one call of one_bit_distances(). */
-#define ONE_BIT_BATCH 64
-
 /*
  * Returns the size of a 1-bit code in bytes, a multiple of 8. Returns 0 if codes of this
  * specification cannot be shortened: they are not RaBitQ codes, or have too few dimensions.
@@ -26,9 +23,9 @@ extern size_t one_bit_size(const CodeSpec *spec);
 extern void one_bit_encode(const Quantizer *quantizer, const void *code, void *one_bit);
 
 /*
- * Estimates the distances from a query to n 1-bit codes, at most ONE_BIT_BATCH, and the standard
- * deviations of these estimates. The query is one for the quantizer's own codes. If float32 cannot
- * hold an estimate, its distance is -INFINITY and its deviation 0. No result is NaN.
+ * Estimates the distances from a query to n 1-bit codes, and the standard deviations of these
+ * estimates. The query is one for the quantizer's own codes. If float32 cannot hold an estimate,
+ * its distance is -INFINITY and its deviation 0. No result is NaN.
  */
 extern void one_bit_distances(const CodeQuery *query, const void *const *codes, int n, float *dist,
 							  float *deviation);

@@ -113,6 +113,25 @@ struct CodeQuery
 #define CODE_QUERY_HEADER CODE_ROUND_UP(sizeof(CodeQuery), 64)
 #define QUANTIZER_HEADER CODE_ROUND_UP(sizeof(Quantizer), 64)
 
+#define SIGN_QUERY_HEADER CODE_ROUND_UP(sizeof(SignQuery), 64)
+
+/* Returns the bytes for the levels of a RaBitQ query, in either order. */
+static inline size_t
+view_levels_size(const Quantizer *quantizer)
+{
+	return CODE_ROUND_UP(quantizer->padded, 64) + DISTANCE_PADDING;
+}
+
+/*
+ * Returns the query for 1-bit codes, which follows the levels of a RaBitQ query and precedes its
+ * own. Its `q` is NULL until one_bit.c prepares it.
+ */
+static inline SignQuery *
+view_signs(const CodeQuery *view)
+{
+	return (SignQuery *) ((char *) view->data + view_levels_size(view->quantizer));
+}
+
 /*
  * A code names its centroid in a factor that is otherwise never negative. If the sign is set, the
  * lowest byte is the number; if not, the number is 0. The factor's value is its absolute value.

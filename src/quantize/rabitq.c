@@ -214,6 +214,7 @@ query_levels(CodeQuery *query, const RabitqFactors *factors, const uint8_t *leve
 	const Quantizer *quantizer = query->quantizer;
 	int32_t sum = distance->center(levels, query->data, bits, quantizer->padded);
 
+	view_signs(query)->q = NULL;
 	query->radius = factors->radius;
 	query->error = fabsf(factors->error);
 	query->add = factors->add - centroid_at(quantizer, query->centroid)->square;
@@ -252,7 +253,7 @@ best_unit(const Quantizer *quantizer, const Centroid *centroid, const float *vec
 static inline size_t
 view_size(const Quantizer *quantizer)
 {
-	return CODE_QUERY_HEADER + CODE_ROUND_UP(quantizer->padded + DISTANCE_PADDING, 64);
+	return CODE_QUERY_HEADER + SIGN_QUERY_HEADER + 2 * view_levels_size(quantizer);
 }
 
 size_t

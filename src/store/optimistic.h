@@ -33,14 +33,62 @@ buffer_count_use(BufferDesc *buffer, BufferState state)
 		(void) BUFFER_STATE_COMPARE_EXCHANGE(&buffer->state, &state, state + BUF_USAGECOUNT_ONE);
 }
 
+/* What the checks need of a reader. As a local variable, it stays in registers across barriers. */
+typedef struct ReadChecks
+{
+	RelLocator locator;
+	bool in_recovery;
+} ReadChecks;
+
+static inline ReadChecks
+read_checks(const PageReader *reader)
+{
+	return (ReadChecks){reader->cache->locator, reader->lock};
+}
+
 /*
  * Returns true if replay may be changing a buffer, which it pins meanwhile. Unlike an edit, it may
  * write a word in several parts, and mark the buffer valid before it contains the page.
  */
 static inline bool
-may_be_replayed(const PageReader *reader, BufferDesc *buffer)
+may_be_replayed(const ReadChecks *checks, BufferDesc *buffer)
 {
-	return unlikely(reader->lock) && BUF_STATE_GET_REFCOUNT(BUFFER_STATE(buffer)) > 0;
+	return unlikely(checks->in_recovery) && BUF_STATE_GET_REFCOUNT(BUFFER_STATE(buffer)) > 0;
+}
+
+/*
+ * The check before a read: returns true if a buffer contains a block, and is not being replayed.
+ *
+ * The tag has to be read before the state. PostgreSQL stores a new tag while the buffer header is
+ * locked, and clears BM_VALID before it unlocks the header. So if the state, read after the block's
+ * tag, is valid and unlocked, the buffer contains the block's bytes.
+ */
+static pg_attribute_always_inline bool
+buffer_has_block(const ReadChecks *checks, BufferDesc *buffer, BlockNumber block)
+{
+	BufferState state;
+
+	if (unlikely(!BUFFER_TAG_IS(&buffer->tag, &checks->locator, block)))
+		return false;
+	pg_read_barrier();
+	state = BUFFER_STATE(buffer);
+	if (unlikely((state & (BM_LOCKED | BM_VALID)) != BM_VALID) || may_be_replayed(checks, buffer))
+		return false;
+	buffer_count_use(buffer, state);
+	pg_read_barrier();
+	return true;
+}
+
+/*
+ * The check after a read: returns true if what was read since buffer_has_block() is from the block.
+ * This works because PostgreSQL changes a buffer's tag before it reads another block into it.
+ */
+static pg_attribute_always_inline bool
+buffer_kept_block(const ReadChecks *checks, BufferDesc *buffer, BlockNumber block)
+{
+	pg_read_barrier();
+	return likely(BUFFER_TAG_IS(&buffer->tag, &checks->locator, block)) &&
+		   !may_be_replayed(checks, buffer);
 }
 
 /*
@@ -59,51 +107,36 @@ set_unvalidated(PageReader *reader, int n)
  * Starts an optimistic read. Returns the page, or NULL if the block has to be read with a pin: if
  * optimistic reads are not allowed, if it is not known to be in a buffer or to be of that kind, or
  * if its buffer may be replayed.
- *
- * The tag has to be read before the state. PostgreSQL stores a new tag while the buffer header is
- * locked, and clears BM_VALID before it unlocks the header. So if the state, read after the block's
- * tag, is valid and unlocked, the buffer contains the block's bytes.
  */
-static inline Page
+static pg_attribute_always_inline Page
 read_begin(PageReader *reader, BlockNumber block, PageKind kind)
 {
 	const BlockHint *hint = reader_hint(reader, block);
-	BufferDesc *buffer;
-	BufferState state;
+	ReadChecks checks = read_checks(reader);
 
 	if (!reader->optimistic || hint->block != block || hint->kind != kind)
 		return NULL;
 	Assert(BufferIsValid(hint->buffer));
-	buffer = GetBufferDescriptor(hint->buffer - 1);
-	if (!BUFFER_TAG_IS(&buffer->tag, &reader->cache->locator, block))
+	if (!buffer_has_block(&checks, GetBufferDescriptor(hint->buffer - 1), block))
 		return NULL;
-	pg_read_barrier();
-	state = BUFFER_STATE(buffer);
-	if ((state & (BM_LOCKED | BM_VALID)) != BM_VALID || may_be_replayed(reader, buffer))
-		return NULL;
-	buffer_count_use(buffer, state);
-	pg_read_barrier();
 	set_unvalidated(reader, reader->nunvalidated + 1);
 	return BufferGetPage(hint->buffer);
 }
 
 /*
- * Returns true if what was read since read_begin() is from the block. This works because PostgreSQL
- * changes a buffer's tag before it reads another block into the buffer. The caller has not pinned
- * any page since read_begin().
+ * Returns true if what was read since read_begin() is from the block. The caller has not pinned any
+ * page since read_begin().
  */
 static inline bool
 read_validate(PageReader *reader, BlockNumber block)
 {
 	const BlockHint *hint = reader_hint(reader, block);
-	BufferDesc *buffer = GetBufferDescriptor(hint->buffer - 1);
+	ReadChecks checks = read_checks(reader);
 
 	Assert(hint->block == block);
 	/* a view may be validated twice */
 	set_unvalidated(reader, Max(reader->nunvalidated - 1, 0));
-	pg_read_barrier();
-	return BUFFER_TAG_IS(&buffer->tag, &reader->cache->locator, block) &&
-		   !may_be_replayed(reader, buffer);
+	return buffer_kept_block(&checks, GetBufferDescriptor(hint->buffer - 1), block);
 }
 
 /* Adds n optimistic reads to PostgreSQL's statistics, as buffer hits. */

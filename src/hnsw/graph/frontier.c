@@ -102,15 +102,20 @@ push_near(Frontier *frontier, int from, int end, FrontierLimits limits)
 	}
 }
 
-void
-frontier_add(Frontier *frontier, const Candidate *nodes, int n, FrontierLimits limits)
+Candidate *
+frontier_reserve(Frontier *frontier, int n)
 {
 	if (unlikely(frontier->n + n > frontier->size))
 	{
 		frontier->size = Max(2 * frontier->size, frontier->n + n);
 		frontier->nodes = repalloc_huge(frontier->nodes, (Size) frontier->size * sizeof(Candidate));
 	}
-	memcpy(frontier->nodes + frontier->n, nodes, n * sizeof(Candidate));
+	return frontier->nodes + frontier->n;
+}
+
+void
+frontier_added(Frontier *frontier, int n, FrontierLimits limits)
+{
 	frontier->n += n;
 	push_near(frontier, frontier->n - n, frontier->n, limits);
 }

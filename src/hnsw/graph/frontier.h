@@ -38,8 +38,9 @@ typedef struct FrontierLimits
 extern void frontier_init(Frontier *frontier);
 /* Removes all nodes. */
 extern void frontier_reset(Frontier *frontier);
-/* Adds n nodes with their estimates. */
-extern void frontier_add(Frontier *frontier, const Candidate *nodes, int n, FrontierLimits limits);
+/* Returns room for n nodes. The caller writes them there, and then calls frontier_added(). */
+extern Candidate *frontier_reserve(Frontier *frontier, int n);
+extern void frontier_added(Frontier *frontier, int n, FrontierLimits limits);
 /*
  * Removes up to `most` of the nearest nodes that are worth a visit, writes them to `nodes`, and
  * returns their number. A node that has once been too far is not tested again, so the limits must

@@ -31,6 +31,9 @@
  */
 #define GRAPH_MAX_LAYER 31
 
+/* Maximum number of elements whose 1-bit codes are estimated together. */
+#define ONE_BIT_QUEUE (2 * GRAPH_MAX_LINKS)
+
 /* Maximum number of neighbors of a node: 2m on layer 0, m above. */
 #define GRAPH_CAPACITY(m, layer) ((layer) == 0 ? 2 * (m) : (m))
 
@@ -131,6 +134,8 @@ struct GraphStore
 	int m;
 	/* approximate number of nodes in the whole index; only used to size the visited set */
 	double size;
+	/* approximate end of the addresses of nodes; only used to choose the kind of visited set */
+	double end;
 	/* the distance metric, with its settings for how strictly neighbor lists are pruned */
 	const MetricProperties *metric;
 
@@ -149,14 +154,17 @@ struct GraphStore
 	void (*read_ahead)(GraphStore *store, const struct NodeSet *set, NodeId node);
 
 	/*
-	 * Estimates the distances from the query to n elements by their 1-bit codes, without reading
-	 * the nodes, which may no longer exist. Writes a candidate for each to `out`, whose `bound` is
-	 * the standard deviation of the estimate. NULL if the elements have no 1-bit codes.
+	 * Starts to fetch the 1-bit codes of n elements, and queues them for the next estimate(). The
+	 * queue has room for ONE_BIT_QUEUE.
 	 */
-	void (*estimate)(GraphStore *store, const CodeQuery *query, const NodeId *nodes, int n,
-					 Candidate *out);
-	/* Starts to fetch the 1-bit codes of nodes that will be passed to estimate(). */
 	void (*fetch_one_bit)(GraphStore *store, const NodeId *nodes, int n);
+	/*
+	 * Estimates the distances from the query to the queued elements by their 1-bit codes, without
+	 * reading the nodes, which may no longer exist. Writes a candidate for each to `out`, whose
+	 * `bound` is the standard deviation of the estimate, and returns their number. NULL if the
+	 * elements have no 1-bit codes.
+	 */
+	int (*estimate)(GraphStore *store, const CodeQuery *query, Candidate *out);
 
 	/* Starts to fetch the links of a node that will probably be passed to neighbors(). */
 	void (*fetch_links)(GraphStore *store, NodeId node, int layer);

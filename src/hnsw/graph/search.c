@@ -330,19 +330,19 @@ search_advance_frontier(GraphSearch *search, NodeId *batch)
 
 	do
 	{
-		NodeId neighbors[2 * GRAPH_MAX_LINKS];
-		Candidate estimates[2 * GRAPH_MAX_LINKS];
 		int n = 0;
 
-		for (int i = 0; i < FRONTIER_BATCH && n <= GRAPH_MAX_LINKS; i++)
+		for (int i = 0; i < FRONTIER_BATCH && n + GRAPH_MAX_LINKS <= ONE_BIT_QUEUE; i++)
 		{
-			int nnew = search_expand(search, neighbors + n);
+			NodeId neighbors[GRAPH_MAX_LINKS];
+			int nnew = search_expand(search, neighbors);
 
-			store->fetch_one_bit(store, neighbors + n, nnew);
+			store->fetch_one_bit(store, neighbors, nnew);
 			n += nnew;
 		}
-		store->estimate(store, search->query.by_code, neighbors, n, estimates);
-		frontier_add(&search->frontier, estimates, n, limits);
+		(void) store->estimate(store, search->query.by_code,
+							   frontier_reserve(&search->frontier, n));
+		frontier_added(&search->frontier, n, limits);
 		nbatch = frontier_take(&search->frontier, limits, FRONTIER_BATCH, batch);
 	} while (nbatch == 0 && search->cursor < search->ncandidates);
 	return nbatch;
@@ -467,12 +467,13 @@ search_layer(GraphSearch *search, int layer, int ef, SearchOptions options)
 	 * be outdated, so also allow a quarter of what the set has allocated already.
 	 */
 	double most = Max(store->size, search->visited.allocated / 4);
+	double expected = Min((ef + EXPANDED_ON_THE_WAY) * 1.5 * store->m, most);
 	int n;
 
 	for (;;)
 	{
 		search_begin(search, layer, ef, options);
-		visited_reset(&search->visited, (uint32) Min((ef + EXPANDED_ON_THE_WAY) * store->m, most));
+		visited_reset_below(&search->visited, (uint32) expected, store->end);
 		memcpy(batch, search->entries, search->nentries * sizeof(NodeId));
 		n = search_keep_new(search, batch, search->nentries);
 		store->fetch(store, batch, n);
@@ -737,7 +738,9 @@ graph_search_several(GraphSearch *search, const GraphQuery *query, int ef,
 		}
 		search_discard(search, part->discarded, part->ndiscarded);
 		search_discard(search, part->candidates, part->ncandidates);
-		frontier_add(&search->frontier, part->frontier.nodes, part->frontier.n, none);
+		memcpy(frontier_reserve(&search->frontier, part->frontier.n), part->frontier.nodes,
+			   part->frontier.n * sizeof(Candidate));
+		frontier_added(&search->frontier, part->frontier.n, none);
 		search->limited |= part->limited;
 	}
 	search->by_vectors = part->by_vectors;

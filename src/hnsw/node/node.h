@@ -157,16 +157,27 @@ extern Buffer erase_removed_nodes(PageReader *reader, PageEdit *edit, Buffer buf
  * and a caller that holds no page lock.
  */
 extern Buffer one_bit_edit(PageReader *reader, PageEdit *edit, NodeId node, const void *code);
-/* Starts to fetch the 1-bit codes of n nodes, from memory or disk. */
-extern void one_bit_fetch(PageReader *reader, const NodeId *nodes, int n);
+
+/* Nodes whose 1-bit codes are being fetched, and where these were last seen. It starts as zeros. */
+typedef struct OneBitQueue
+{
+	int n;
+	NodeId nodes[ONE_BIT_QUEUE];
+	BlockNumber blocks[ONE_BIT_QUEUE];
+	struct BufferDesc *buffers[ONE_BIT_QUEUE]; /* NULL if the page has to be pinned */
+	const void *codes[ONE_BIT_QUEUE];
+} OneBitQueue;
+
+/* Adds n nodes to a queue, and starts to fetch their 1-bit codes from memory or disk. */
+extern void one_bit_fetch(PageReader *reader, OneBitQueue *queue, const NodeId *nodes, int n);
 /* Copies a node's 1-bit code, layout.one_bit_size bytes. */
 extern void one_bit_read(PageReader *reader, NodeId node, void *to);
 /*
- * Estimates the distances of n nodes by their 1-bit codes. Sets out[i] for nodes[i], with the
- * standard deviation of the estimate as its `bound`; see one_bit_distances().
+ * Empties a queue, and returns the number of its nodes. Writes their estimates to `out` in the same
+ * order, with the standard deviation as their `bound`; see one_bit_distances().
  */
-extern void one_bit_estimate(PageReader *reader, const CodeQuery *query, const NodeId *nodes, int n,
-							 Candidate *out);
+extern int one_bit_estimate(PageReader *reader, OneBitQueue *queue, const CodeQuery *query,
+							Candidate *out);
 
 /* read.c */
 
@@ -233,6 +244,7 @@ typedef struct PageStore
 	void *scratch;
 	PassWindow window;        /* for GraphStore.read_ahead */
 	struct L2Links *l2_links; /* NULL until l2_links_add() needs it */
+	OneBitQueue queue;        /* for GraphStore.estimate */
 } PageStore;
 
 /* Sets the members of a GraphStore that only read. For page_store_open(). */

@@ -35,20 +35,42 @@ one_bit_edit(PageReader *reader, PageEdit *edit, NodeId node, const void *code)
 	return buffer;
 }
 
+/* Stands in for the codes whose pages have to be pinned. */
+static const PGAlignedBlock zeros;
+
 void
-one_bit_fetch(PageReader *reader, const NodeId *nodes, int n)
+one_bit_fetch(PageReader *reader, OneBitQueue *queue, const NodeId *nodes, int n)
 {
-	const PageLayout *layout = reader_layout(reader);
+	/* local copies stay in registers */
+	const PageLayout layout = *reader_layout(reader);
+	const BlockHint *hints = reader->cache->hints;
+	uint32 mask = reader->cache->nhints - 1;
+	bool is_optimistic = reader->optimistic;
+	int at = queue->n;
 
-	for (int i = 0; i < n; i++)
+	Assert(layout.one_bit_size > 0 && at + n <= ONE_BIT_QUEUE);
+	for (int i = 0; i < n; i++, at++)
 	{
-		OneBitPlace place = one_bit_place(layout, nodes[i]);
+		OneBitPlace place = one_bit_place(&layout, nodes[i]);
+		const BlockHint *hint = &hints[place.block & mask];
 
-		reader_prefetch(reader, place.block, place.offset, layout->one_bit_size);
+		queue->nodes[at] = nodes[i];
+		queue->blocks[at] = place.block;
+		queue->buffers[at] = NULL;
+		if (likely(hint->block == place.block && hint->kind == PAGE_ONE_BIT && is_optimistic))
+		{
+			queue->buffers[at] = GetBufferDescriptor(hint->buffer - 1);
+			queue->codes[at] = BufferBlocks + (Size) (hint->buffer - 1) * BLCKSZ + place.offset;
+			prefetch_bytes(queue->codes[at], layout.one_bit_size);
+			prefetch_line(queue->buffers[at]);
+		}
+		else
+			reader_prefetch(reader, place.block, place.offset, layout.one_bit_size);
 	}
 	/* Request pages in a separate loop: reading buffer descriptors can stall. */
-	for (int i = 0; i < n && reader_is_waiting(reader); i++)
-		reader_request(reader, one_bit_place(layout, nodes[i]).block);
+	for (int i = queue->n; i < at && reader_is_waiting(reader); i++)
+		reader_request(reader, queue->blocks[i]);
+	queue->n = at;
 }
 
 void
@@ -65,55 +87,44 @@ one_bit_read(PageReader *reader, NodeId node, void *to)
 	view_close(reader, &view);
 }
 
-/* Does the work of one_bit_estimate() for 1 to ONE_BIT_BATCH nodes. */
+/* Estimates a node's distance while the page of its 1-bit code is pinned. */
 static void
-estimate_batch(PageReader *reader, const CodeQuery *query, const NodeId *nodes, int n,
-			   Candidate *out)
+estimate_pinned(PageReader *reader, const CodeQuery *query, Candidate *candidate)
 {
-	static const PGAlignedBlock zeros; /* stands in for the pages that have to be pinned */
-	const PageLayout *layout = reader_layout(reader);
-	BlockNumber blocks[ONE_BIT_BATCH];
-	const void *codes[ONE_BIT_BATCH];
-	float dist[ONE_BIT_BATCH];
-	float deviation[ONE_BIT_BATCH];
-	int missed[ONE_BIT_BATCH];
+	OneBitPlace place = one_bit_place(reader_layout(reader), candidate->node);
+	Buffer buffer = reader_pin(reader, place.block, PAGE_ONE_BIT);
+	const void *code = BufferGetPage(buffer) + place.offset;
+
+	one_bit_distances(query, &code, 1, &candidate->dist, &candidate->bound);
+	reader_unpin(reader, buffer);
+}
+
+int
+one_bit_estimate(PageReader *reader, OneBitQueue *queue, const CodeQuery *query, Candidate *out)
+{
+	ReadChecks checks = read_checks(reader);
+	float dist[ONE_BIT_QUEUE];
+	float deviation[ONE_BIT_QUEUE];
+	int missed[ONE_BIT_QUEUE];
 	int nmissed = 0;
+	int n = queue->n;
 
-	if (n <= 0)
-		pg_unreachable();
+	Assert(!page_lock_is_held());
+	queue->n = 0;
+	for (int i = 0; i < n; i++)
+		if (unlikely(queue->buffers[i] == NULL ||
+					 !buffer_has_block(&checks, queue->buffers[i], queue->blocks[i])))
+			queue->codes[i] = zeros.data;
+	one_bit_distances(query, queue->codes, n, dist, deviation);
 	for (int i = 0; i < n; i++)
 	{
-		OneBitPlace place = one_bit_place(layout, nodes[i]);
-		Page page = read_begin(reader, place.block, PAGE_ONE_BIT);
-
-		blocks[i] = place.block;
-		codes[i] = page != NULL ? page + place.offset : zeros.data;
-	}
-	one_bit_distances(query, codes, n, dist, deviation);
-	for (int i = 0; i < n; i++)
-	{
-		if (unlikely(codes[i] == zeros.data || !read_validate(reader, blocks[i])))
+		if (unlikely(queue->codes[i] == zeros.data ||
+					 !buffer_kept_block(&checks, queue->buffers[i], queue->blocks[i])))
 			missed[nmissed++] = i;
-		out[i] = (Candidate){.dist = dist[i], .bound = deviation[i], .node = nodes[i]};
+		out[i] = (Candidate){.dist = dist[i], .bound = deviation[i], .node = queue->nodes[i]};
 	}
 	read_count(reader, n - nmissed);
 	for (int k = 0; k < nmissed; k++)
-	{
-		Candidate *candidate = &out[missed[k]];
-		OneBitPlace place = one_bit_place(layout, candidate->node);
-		Buffer buffer = reader_pin(reader, place.block, PAGE_ONE_BIT);
-		const void *code = BufferGetPage(buffer) + place.offset;
-
-		one_bit_distances(query, &code, 1, &candidate->dist, &candidate->bound);
-		reader_unpin(reader, buffer);
-	}
-}
-
-void
-one_bit_estimate(PageReader *reader, const CodeQuery *query, const NodeId *nodes, int n,
-				 Candidate *out)
-{
-	Assert(reader_layout(reader)->one_bit_size > 0 && !page_lock_is_held());
-	for (int from = 0; from < n; from += ONE_BIT_BATCH)
-		estimate_batch(reader, query, nodes + from, Min(n - from, ONE_BIT_BATCH), out + from);
+		estimate_pinned(reader, query, &out[missed[k]]);
+	return n;
 }

@@ -228,17 +228,20 @@ page_store_visit(GraphStore *store, const CodeQuery *query, int layer, const Nod
 	return nfound;
 }
 
-static void
-page_store_estimate(GraphStore *store, const CodeQuery *query, const NodeId *nodes, int n,
-					Candidate *out)
+static int
+page_store_estimate(GraphStore *store, const CodeQuery *query, Candidate *out)
 {
-	one_bit_estimate(&((PageStore *) store)->reader, query, nodes, n, out);
+	PageStore *pages = (PageStore *) store;
+
+	return one_bit_estimate(&pages->reader, &pages->queue, query, out);
 }
 
 static void
 page_store_fetch_one_bit(GraphStore *store, const NodeId *nodes, int n)
 {
-	one_bit_fetch(&((PageStore *) store)->reader, nodes, n);
+	PageStore *pages = (PageStore *) store;
+
+	one_bit_fetch(&pages->reader, &pages->queue, nodes, n);
 }
 
 static int
@@ -409,7 +412,14 @@ page_store_codes(GraphStore *store, int layer, const NodeId *nodes, int n, NodeV
 		pages->copies_size = n * size;
 		pages->copies = MemoryContextAllocHuge(GetMemoryChunkContext(pages), pages->copies_size);
 	}
-	(value == NODE_ONE_BIT ? page_store_fetch_one_bit : page_store_fetch)(store, nodes, n);
+	if (value != NODE_ONE_BIT)
+		page_store_fetch(store, nodes, n);
+	for (int i = 0; value == NODE_ONE_BIT && i < n; i++)
+	{
+		OneBitPlace place = one_bit_place(layout, nodes[i]);
+
+		reader_fetch(&pages->reader, place.block, place.offset, size);
+	}
 	for (int i = 0; i < n; i++)
 	{
 		char *copy = pages->copies + i * size;

@@ -131,10 +131,10 @@ bound_rows(VectorScan *so, RowSource *source, const MappedRow *rows, int n)
 
 	for (int i = 0; i < n; i++)
 		nodes[i] = rows[i].node;
-	one_bit_fetch(&graph->pages->reader, nodes, n);
+	one_bit_fetch(&graph->pages->reader, &graph->pages->queue, nodes, n);
 	Assert(first + n <= source->tid_set->nrows);
 	memcpy(source->rows + first, rows, n * sizeof(MappedRow));
-	one_bit_estimate(&graph->pages->reader, graph->by_code, nodes, n, out);
+	(void) one_bit_estimate(&graph->pages->reader, &graph->pages->queue, graph->by_code, out);
 	for (int i = 0; i < n; i++)
 		out[i] =
 			(Candidate){.dist = out[i].dist - BOUND_DEVIATIONS * out[i].bound, .node = first + i};
