@@ -258,7 +258,7 @@ typedef struct DistanceKernels
 	/*
 	 * Estimates the distances of `ncodes` 1-bit codes, and the standard deviations of the
 	 * estimates. If float32 cannot hold an estimate, these are -INFINITY and 0. No result is NaN,
-	 * or depends on the other codes.
+	 * or depends on the other codes or the instruction set.
 	 */
 	void (*sign_distances)(const SignQuery *query, const void *const *codes, size_t ncodes,
 						   float *dist, float *deviation);

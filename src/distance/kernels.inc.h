@@ -641,6 +641,15 @@ absolute(Floats x)
 	return (Floats) ((Ints) x & INT32_MAX);
 }
 
+/* Returns a * b, which a compiler cannot fuse with an addition on only some instruction sets. */
+static inline Floats
+rounded_product(float a, Floats b)
+{
+	volatile Floats product = a * b;
+
+	return product;
+}
+
 /* Number of 1-bit codes whose integer sums are computed before their floats. */
 #define SIGN_BATCH 64
 
@@ -668,15 +677,17 @@ sign_batch(const SignQuery *query, const void *const *codes, size_t ncodes, floa
 	for (size_t k = 0; k <= last; k++)
 	{
 		Floats rescale = absolute(rescales[k]);
-		Floats p = s.scale * __builtin_convertvector(sums[k], Floats) + s.offset;
+		Floats p = rounded_product(s.scale, __builtin_convertvector(sums[k], Floats)) + s.offset;
 		Floats along = lesser(s.along * p * p, (Floats){0} + s.square);
-		Floats error = s.error * rescale * square_root(s.square - s.kept * along);
-		Floats terms = s.unit * (absolute(adds[k]) + fabsf(s.add));
-		Floats estimate = s.unit * (adds[k] + s.add) - s.weight * rescale * p;
+		Floats error = rounded_product(
+			s.error, rescale * square_root(s.square - rounded_product(s.kept, along)));
+		Floats terms = rounded_product(s.unit, absolute(adds[k]) + fabsf(s.add));
+		Floats estimate =
+			rounded_product(s.unit, adds[k] + s.add) - rounded_product(s.weight, rescale * p);
 		Ints fits = (error > s.least) & (error + terms + absolute(estimate) < s.greatest);
 
 		adds[k] = (Floats) choose(fits, (Ints) estimate, (Ints) ((Floats){0} - INFINITY));
-		rescales[k] = (Floats) (fits & (Ints) (error + s.rounding * terms));
+		rescales[k] = (Floats) (fits & (Ints) (error + rounded_product(s.rounding, terms)));
 	}
 	memcpy(dist, adds, ncodes * sizeof(float));
 	memcpy(deviation, rescales, ncodes * sizeof(float));

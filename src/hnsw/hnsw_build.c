@@ -37,11 +37,12 @@ typedef enum GraphStep
 	STEP_ASSIGN,
 	STEP_ROUNDS, /* two steps for each round: its parts are filled, and then compared */
 	STEP_SELECT = STEP_ROUNDS + 2 * PART_ROUNDS,
+	STEP_LINK_BACK,
 	STEP_INSERT,
 } GraphStep;
 
 /* Number of the shuffles in GraphBuild that are shared. */
-#define SHARED_SHUFFLES (4 + PART_ROUNDS)
+#define SHARED_SHUFFLES (5 + PART_ROUNDS)
 
 /* The memory that the processes of a build share. */
 typedef struct GraphShared
@@ -73,6 +74,7 @@ graph_build_files(const IndexParams *params, double rows)
 {
 	PageLayout layout;
 	double edges = graph_expected_edges(params) * sizeof(CandidateEdge);
+	double back = params->m * sizeof(BackLink);
 	double part_row;
 	double parts;
 	double before_last_round;
@@ -81,8 +83,9 @@ graph_build_files(const IndexParams *params, double rows)
 	part_row = offsetof(PartRow, code) + layout.code_size;
 	parts = part_row * FIRST_FANOUT / PART_ROUNDS;
 	before_last_round = sizeof(Assignment) + part_row + edges * (PART_ROUNDS - 1) / PART_ROUNDS;
-	/* the peak is when all pages are written, or at the start or the end of the last round */
-	return rows * Max(graph_row_size(&layout) + part_row, parts + Max(before_last_round, edges));
+	/* the peak is when all pages are written, in the last round, or when all links are selected */
+	return rows * Max(Max(graph_row_size(&layout) + part_row, edges + back),
+					  parts + Max(before_last_round, edges));
 }
 
 /* Returns the clusters by which rows are placed on pages, allocated in the current context. */
@@ -165,13 +168,14 @@ graph_init_shared(BuildProcess *process, const BuildPlan *plan)
 
 /* Returns this process's access to the shared shuffle with this number. */
 static Shuffle *
-open_shuffle(BuildProcess *process, int number, Size record_size)
+open_shuffle(BuildProcess *process, int number, Size record_size, int divisor)
 {
 	GraphShared *shared = process->shared;
 	GraphBuild *build = process->own;
 
 	Assert(number < SHARED_SHUFFLES);
-	return shuffle_open(record_size, build->memory / 4, &shared->shuffles[number], process->seg);
+	return shuffle_open(record_size, build->memory / divisor, &shared->shuffles[number],
+						process->seg);
 }
 
 static void
@@ -192,13 +196,14 @@ graph_begin_rows(BuildProcess *process)
 	build->memory = (Size) maintenance_work_mem * 1024 / process->nprocesses;
 	build->counters = &shared->counters;
 	build->rows = graph_rows_create(build, &shared->clusters);
-	build->table = open_shuffle(process, nshuffles++, graph_row_size(layout));
-	build->graphs = open_shuffle(process, nshuffles++, build->part_row_size);
+	build->table = open_shuffle(process, nshuffles++, graph_row_size(layout), 4);
+	build->graphs = open_shuffle(process, nshuffles++, build->part_row_size, 4);
 	build->assigned = shuffle_create(sizeof(Assignment) + build->part_row_size, build->memory / 16);
 	for (int round = 0; round < PART_ROUNDS; round++)
-		build->parts[round] = open_shuffle(process, nshuffles++, build->part_row_size);
-	build->edges = open_shuffle(process, nshuffles++, sizeof(CandidateEdge));
-	build->chosen = open_shuffle(process, nshuffles++, sizeof(Chosen));
+		build->parts[round] = open_shuffle(process, nshuffles++, build->part_row_size, 4);
+	build->edges = open_shuffle(process, nshuffles++, sizeof(CandidateEdge), 4);
+	build->back = open_shuffle(process, nshuffles++, sizeof(BackLink), 16);
+	build->chosen = open_shuffle(process, nshuffles++, sizeof(Chosen), 4);
 }
 
 static void
@@ -269,7 +274,13 @@ graph_step(BuildProcess *process, int step)
 			begin_phase(process, PHASE_SELECT, build->edges);
 			graph_select_links(build);
 			shuffle_free(build->edges);
+			shuffle_end_writing(build->back);
 			shuffle_end_writing(build->chosen);
+			break;
+		case STEP_LINK_BACK:
+			shuffle_begin_reading(build->back, NULL);
+			graph_link_back(build);
+			shuffle_free(build->back);
 			break;
 		case STEP_INSERT:
 			begin_phase(process, PHASE_INSERT, build->chosen);

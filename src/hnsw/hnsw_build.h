@@ -14,9 +14,9 @@
 
 /*
  * Number of rounds in which parts are compared. Each row is in several parts, so all parts together
- * would be the largest temporary file. With 4 rounds, the candidate edges are.
+ * would be the largest temporary file. With 12 rounds, the candidate edges are.
  */
-#define PART_ROUNDS 4
+#define PART_ROUNDS 12
 
 /* An element in a part of its graph. */
 typedef struct PartRow
@@ -29,9 +29,17 @@ typedef struct PartRow
 /* A candidate for the neighbors of an element. An element may be its own candidate. */
 typedef struct CandidateEdge
 {
-	NodeId node;
-	NodeId candidate;
+	uint16 node;         /* within its range */
+	uint16 candidate[2]; /* a NodeId, without its alignment */
 } CandidateEdge;
+
+/* A link that an element has selected, for the element to which it leads. */
+typedef struct BackLink
+{
+	NodeId source;
+	uint16 node; /* within its range */
+	uint16 rank; /* position in the source's list */
+} BackLink;
 
 /* An element that needs a search of the graph. */
 typedef struct Chosen
@@ -67,6 +75,7 @@ typedef struct GraphBuild
 	Shuffle *assigned;           /* not shared, one bucket: PartRows with their parts */
 	Shuffle *parts[PART_ROUNDS]; /* for each part of a round, the PartRows of its elements */
 	Shuffle *edges;              /* for each range of elements, their CandidateEdges */
+	Shuffle *back;               /* for each range of elements, their BackLinks */
 	Shuffle *chosen;             /* for each layer and range of elements, those that are Chosen */
 } GraphBuild;
 
@@ -117,8 +126,12 @@ extern void graph_rows_write(GraphBuild *build);
 
 /* graph_parts.c */
 
-/* Number of parts that an element is in, if its graph is larger than a leaf. */
-#define FIRST_FANOUT 6
+/*
+ * Number of parts that an element is in, unless its graph is small. With 6, the leaves lack a fifth
+ * of a row's ten nearest rows, and with 12 a tenth. These are the links between topics, so that
+ * short queries then need two thirds of the estimates.
+ */
+#define FIRST_FANOUT 12
 
 /* The start of a record of GraphBuild.assigned. A PartRow follows. */
 typedef struct Assignment
@@ -143,9 +156,12 @@ extern double graph_expected_edges(const IndexParams *params);
 /* graph_links.c */
 
 /*
- * Writes the links of the elements of build->edges. Adds those that need a search to build->chosen.
+ * Writes the links of the elements of build->edges, and adds the first half of each list to
+ * build->back. Adds the elements that need a search to build->chosen.
  */
 extern void graph_select_links(GraphBuild *build);
+/* Puts the links of build->back into the second halves of the lists, the lowest ranks first. */
+extern void graph_link_back(GraphBuild *build);
 /* Gives the elements of build->chosen their upper nodes and further links. */
 extern void graph_insert_chosen(GraphBuild *build);
 /* Adds links to all elements that cannot be reached. */

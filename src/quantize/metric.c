@@ -2,7 +2,7 @@
  * metric.c: the table of metrics.
  *
  * alpha is the factor by which the selection of neighbors prunes, see
- * hnsw/graph/select_neighbors.c. It is 1.2 for squared distances, which include cosine distances
+ * hnsw/graph/select_neighbors.c. It is 1.1 for squared distances, which include cosine distances
  * because these are proportional to squared distances of unit vectors. For L1 and Jaccard it is the
  * square root of that. For inner products, which may be negative, a factor has no meaning. Hamming
  * distances have few different values, so ties prune enough without a factor.
@@ -17,7 +17,7 @@ static const MetricProperties metrics[] = {
 				   .is_squared = true,
 				   .greatest = INFINITY,
 				   .default_bits = 4,
-				   .alpha = 1.2},
+				   .alpha = 1.1},
 	[METRIC_IP] = {.has_centroid = true,
 				   .is_product = true,
 				   .least = -INFINITY,
@@ -30,9 +30,9 @@ static const MetricProperties metrics[] = {
 					   .is_squared = true,
 					   .greatest = 2,
 					   .default_bits = 4,
-					   .alpha = 1.2},
+					   .alpha = 1.1},
 	/* L1 codes are not rotated, so their errors are larger and they need more bits */
-	[METRIC_L1] = {.greatest = INFINITY, .default_bits = 8, .alpha = 1.095},
+	[METRIC_L1] = {.greatest = INFINITY, .default_bits = 8, .alpha = 1.049},
 	[METRIC_HAMMING] = {.is_binary = true,
 						.greatest = INFINITY,
 						.default_bits = CODE_BITS_EXACT,
@@ -42,7 +42,7 @@ static const MetricProperties metrics[] = {
 	[METRIC_JACCARD] = {.is_binary = true,
 						.greatest = 1,
 						.default_bits = CODE_BITS_EXACT,
-						.alpha = 1.095,
+						.alpha = 1.049,
 						.fill = true,
 						.wide = true},
 };

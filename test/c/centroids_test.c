@@ -7,7 +7,7 @@
 #include "quantize/one_bit.h"
 
 #define DIMS 260
-#define ROWS ONE_BIT_BATCH
+#define ROWS 64
 
 static float vectors[ROWS][DIMS];
 static const void *codes[ROWS];

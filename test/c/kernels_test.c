@@ -360,37 +360,58 @@ test_dots(const DistanceKernels *k, size_t n, size_t off)
 	}
 }
 
-/* Selects random elements of q, all, and none. The bytes after q do not matter. */
+/* Estimates for random 1-bit codes, in more than one batch. The last code is out of range. */
 static void
-test_selected_sums(const DistanceKernels *k, size_t n, size_t off)
+test_sign_distances(const DistanceKernels *k, size_t n, size_t off)
 {
-	size_t bytes = (n + 63) / 64 * 8;
-	size_t offset = off % 16;
-	uint8_t *bits = place(0, 3 * bytes, off);
-	int8_t *q = place(1, n + DISTANCE_PADDING, off);
-	const void *codes[3];
-	int32_t sums[3];
-
-	memset(bits, 0, 3 * bytes);
-	memset(bits + bytes, 255, n / 8);
-	fill_bytes(bits + 2 * bytes, n / 8);
-	for (size_t c = 0; c < 3; c++)
-		codes[c] = bits + c * bytes - offset;
-	fill_bytes(q, n + DISTANCE_PADDING);
-	/* random numbers, and then the largest ones: no sum may saturate */
-	for (int round = 0; round < 3; round++)
+	enum
 	{
-		k->selected_sums(codes, 3, offset, q, n, sums);
-		for (size_t c = 0; c < 3; c++)
-		{
-			int32_t sum = 0;
+		NCODES = 67
+	};
+	size_t size = sizeof(OneBitCode) + n / 8;
+	int8_t *q = place(1, n + DISTANCE_PADDING, off);
+	SignQuery query = {q,
+					   n,
+					   .scale = 0.25f,
+					   .offset = 3,
+					   .unit = 2,
+					   .add = 5,
+					   .weight = 2,
+					   .error = 0.5f,
+					   .square = 1e6f,
+					   .kept = 0.75f,
+					   .along = 4,
+					   .rounding = 0.125f,
+					   .greatest = 1e20f};
+	const void *codes[NCODES];
+	float dist[NCODES];
+	float deviation[NCODES];
 
-			for (size_t i = 0; i < n; i++)
-				sum += (bits[c * bytes + i / 8] >> i % 8 & 1) * q[i];
-			CHECK(sums[c] == sum, "%s n %zu off %zu code %zu", k->name, n, off, c);
-		}
-		memset(q, round == 0 ? 127 : -128, n);
+	fill_bytes(q, n + DISTANCE_PADDING);
+	for (size_t c = 0; c < NCODES; c++)
+	{
+		OneBitCode *code = malloc(size);
+
+		code->add = c + 1 < NCODES ? (float) c - 9 : INFINITY;
+		code->rescale = c % 2 ? 0.5f : -2;
+		fill_bytes(code->signs, n / 8);
+		codes[c] = code;
 	}
+	k->sign_distances(&query, codes, NCODES, dist, deviation);
+	for (size_t c = 0; c + 1 < NCODES; c++)
+	{
+		const OneBitCode *code = codes[c];
+		double p = 0.25 * reference_dot(code->signs, q, n, 1) + 3;
+		double error = 0.5 * fabsf(code->rescale) * sqrt(1e6 - 0.75 * fmin(4 * p * p, 1e6)) +
+					   0.25 * (fabsf(code->add) + 5);
+
+		CHECK(dist[c] == 2 * (code->add + 5) - 2 * fabsf(code->rescale) * p &&
+				  fabs(deviation[c] - error) < 1e-5 * error,
+			  "%s n %zu off %zu code %zu", k->name, n, off, c);
+	}
+	CHECK(dist[NCODES - 1] == -INFINITY && deviation[NCODES - 1] == 0, "%s n %zu", k->name, n);
+	for (size_t c = 0; c < NCODES; c++)
+		free((void *) codes[c]);
 }
 
 static void
@@ -895,7 +916,7 @@ test_length(const DistanceKernels *k, size_t n, size_t off)
 	if (n % 16 == 0 && n > 0)
 	{
 		test_dots(k, n, off);
-		test_selected_sums(k, n, off);
+		test_sign_distances(k, n, off);
 	}
 	test_residuals(k, n, off);
 	test_round_bytes(k, n, off);

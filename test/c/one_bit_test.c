@@ -11,6 +11,8 @@
 #define PAIRS 400
 /* Number of vectors that the centroid is computed from. */
 #define SAMPLE 64
+/* Number of codes that are estimated in one call. */
+#define BATCH 67
 
 /* A quantizer, and a vector and a query with their codes. */
 typedef struct Case
@@ -222,15 +224,15 @@ static void
 test_levels(Case *c)
 {
 	Setup *s = &c->setup;
-	const void *batch[ONE_BIT_BATCH];
-	float dist[ONE_BIT_BATCH];
-	float deviations[ONE_BIT_BATCH];
+	const void *batch[BATCH];
+	float dist[BATCH];
+	float deviations[BATCH];
 	float deviation;
 	float expected;
 
 	draw_pair(c, 1, 1);
 	expected = estimate(c, FROM_CODE, &deviation);
-	for (int i = 0; i < ONE_BIT_BATCH; i++)
+	for (int i = 0; i < BATCH; i++)
 		batch[i] = c->one_bit[1];
 	for (DistanceLevel level = DISTANCE_PORTABLE; level <= DISTANCE_AVX512; level++)
 	{
@@ -240,8 +242,8 @@ test_levels(Case *c)
 		CHECK(memcmp(c->one_bit[0], c->one_bit[1], one_bit_size(&s->spec)) == 0, "%s, level %d",
 			  c->name, (int) level);
 		one_bit_distances(code_query_from_code(s->quantizer, s->query, c->codes[1], s->scratch),
-						  batch, ONE_BIT_BATCH, dist, deviations);
-		for (int i = 0; i < ONE_BIT_BATCH; i++)
+						  batch, BATCH, dist, deviations);
+		for (int i = 0; i < BATCH; i++)
 			CHECK(dist[i] == expected && deviations[i] == deviation, "%s, level %d, code %d",
 				  c->name, (int) level, i);
 	}

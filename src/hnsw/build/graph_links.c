@@ -50,6 +50,8 @@ typedef struct Selection
 	GraphStore *store;
 	GraphSelect *select;
 	ClusterDetector *detector;
+	Shuffle *back;
+	uint32 range_size;
 	VisitedSet seen;
 	NodeId nodes[MAX_CANDIDATES];
 } Selection;
@@ -95,6 +97,11 @@ link_element(Selection *selection, NodeId node, Shuffle *candidates)
 	}
 	n = select_neighbors(selection, node, n);
 	(void) selection->store->relink(selection->store, node, 0, nodes, 0, nodes, n);
+	/* with inner products, searches end at long vectors, which need their links to each other */
+	for (int rank = 0; rank < Min(n, selection->store->m) && !selection->store->metric->is_product;
+		 rank++)
+		*(BackLink *) shuffle_add(selection->back, nodes[rank] / selection->range_size) =
+			(BackLink){node, (uint16) (nodes[rank] % selection->range_size), (uint16) rank};
 	return element_number(node) >= greatest ||
 		   (selection->store->metric->is_product &&
 			selection->seen.count > POPULAR_FACTOR * GRAPH_CAPACITY(selection->store->m, 0));
@@ -122,9 +129,11 @@ take_batch(GraphBuild *build, CodeCache *cache, Shuffle *candidates)
 	uint64 most = shuffle_count(build->edges) / (MIN_BATCHES * build->nprocesses);
 	uint64 taken = 0;
 	uint64 nedges;
+	uint32 range;
 
-	while ((nedges = shuffle_next_bucket(build->edges, NULL)) > 0)
+	while ((nedges = shuffle_next_bucket(build->edges, &range)) > 0)
 	{
+		NodeId first = range * graph_range_size(&graph_state(build->state)->layout);
 		uint32 room = code_cache_room(cache);
 		CandidateEdge chunk[CHUNK];
 		int n;
@@ -132,8 +141,10 @@ take_batch(GraphBuild *build, CodeCache *cache, Shuffle *candidates)
 		while ((n = shuffle_read(build->edges, chunk, CHUNK)) > 0)
 			for (int i = 0; i < n; i++)
 			{
-				*(NodeId *) shuffle_add(candidates, chunk[i].node) = chunk[i].candidate;
-				code_cache_add(cache, chunk[i].candidate);
+				NodeId *candidate = shuffle_add(candidates, first + chunk[i].node);
+
+				memcpy(candidate, chunk[i].candidate, sizeof(NodeId));
+				code_cache_add(cache, *candidate);
 			}
 		taken += nedges;
 		/* the next range will need about as much room as this one */
@@ -155,7 +166,7 @@ graph_select_links(GraphBuild *build)
 		code_cache_create(build->pages, nblocks > NBuffers / 2 ? end : 0, build->memory / 2);
 	GraphStore *store = code_cache_store(cache);
 	Selection selection = {store, graph_select_create(store, MAX_CANDIDATES),
-						   graph_detector_create(store)};
+						   graph_detector_create(store), build->back, graph_range_size(layout)};
 	Shuffle *candidates = shuffle_create(sizeof(NodeId), build->memory / 4);
 
 	graph_select_use_matrices(selection.select);
@@ -179,6 +190,81 @@ graph_select_links(GraphBuild *build)
 		}
 		shuffle_reset(candidates);
 		code_cache_reset(cache);
+	}
+}
+
+/* Appends a node to a list of n, unless that has it already or is full. Returns the new length. */
+static int
+append_link(NodeId *list, int n, int capacity, NodeId node)
+{
+	if (n < capacity && !graph_has_link(list, n, node))
+		list[n++] = node;
+	return n;
+}
+
+/* Rewrites an element's list: its first half, the n `sources`, and the rest as far as it fits. */
+static void
+link_back(GraphStore *store, NodeId node, const NodeId *sources, int nsources)
+{
+	int capacity = GRAPH_CAPACITY(store->m, 0);
+	NodeId old[GRAPH_MAX_LINKS];
+	NodeId list[GRAPH_MAX_LINKS];
+	int nold = store->neighbors(store, node, 0, GENERATION_ANY, old);
+	int nfirst = Min(nold, store->m);
+	int n = nfirst;
+
+	memcpy(list, old, nfirst * sizeof(NodeId));
+	for (int i = 0; i < nsources; i++)
+		n = append_link(list, n, capacity, sources[i]);
+	for (int i = nfirst; i < nold; i++)
+		n = append_link(list, n, capacity, old[i]);
+	(void) store->relink(store, node, 0, old, nold, list, n);
+}
+
+/* Links the elements of a range back to `sources`, which has a bucket for each element and rank. */
+static void
+link_range_back(GraphStore *store, NodeId first, Shuffle *sources)
+{
+	int capacity = GRAPH_CAPACITY(store->m, 0);
+	NodeId best[GRAPH_MAX_LINKS];
+	uint32 bucket;
+	bool has_more = shuffle_next_bucket(sources, &bucket) > 0;
+
+	while (has_more)
+	{
+		uint32 element = bucket / store->m;
+		int n = 0;
+
+		/* those in the first half of the list take no room, so that many may be needed */
+		for (; has_more && bucket / store->m == element;
+			 has_more = shuffle_next_bucket(sources, &bucket) > 0)
+			if (n < capacity)
+				n += shuffle_read(sources, best + n, capacity - n);
+		link_back(store, first + element, best, n);
+	}
+}
+
+void
+graph_link_back(GraphBuild *build)
+{
+	GraphStore *store = &build->pages->store;
+	Shuffle *sources = shuffle_create(sizeof(NodeId), build->memory / 4);
+	uint32 range;
+
+	while (shuffle_next_bucket(build->back, &range) > 0)
+	{
+		BackLink chunk[CHUNK];
+		int n;
+
+		while ((n = shuffle_read(build->back, chunk, CHUNK)) > 0)
+			for (int i = 0; i < n; i++)
+				*(NodeId *) shuffle_add(sources, chunk[i].node * store->m + chunk[i].rank) =
+					chunk[i].source;
+		shuffle_end_writing(sources);
+		shuffle_begin_reading(sources, NULL);
+		link_range_back(store, range * graph_range_size(&graph_state(build->state)->layout),
+						sources);
+		shuffle_reset(sources);
 	}
 }
 

@@ -1,7 +1,7 @@
 /*
  * graph_parts.c: finds candidates for the neighbors of each element, without searching a graph.
  *
- * A part is split around a sample of its rows, the leaders: each row goes to its 1 to 6 nearest
+ * A part is split around a sample of its rows, the leaders: each row goes to its 1 to 12 nearest
  * leaders. This is repeated until a part has at most LEAF_ROWS rows. In this leaf all distances are
  * computed, and near rows get candidate edges to each other. Source: "PiPNN" (arXiv 2602.21247).
  * The constants were chosen by the nodes that searches visit for the same recall, on the data sets
@@ -191,8 +191,10 @@ find_nearest(Partitioner *p, NodeId node, const CodeQuery *query, float *dist, i
 static void
 add_edge(Partitioner *p, NodeId node, NodeId candidate)
 {
-	*(CandidateEdge *) shuffle_add(p->build->edges, node / p->range_size) =
-		(CandidateEdge){node, candidate};
+	CandidateEdge *edge = shuffle_add(p->build->edges, node / p->range_size);
+
+	edge->node = (uint16) (node % p->range_size);
+	memcpy(edge->candidate, &candidate, sizeof(candidate));
 }
 
 /* Adds candidate edges in both directions between two rows of a leaf, unless they exist. */
@@ -216,11 +218,11 @@ count_nearest(const IndexParams *params)
 	return Max(params->ef_construction / EF_PER_NEAREST, MIN_NEAREST);
 }
 
-/* Fitted to text embeddings, SIFT and random clusters, which differ by less than 7 %. */
+/* Fitted to text embeddings and random clusters, which differ from it by less than 10 %. */
 double
 graph_expected_edges(const IndexParams *params)
 {
-	return 44 * pow(count_nearest(params), 0.93);
+	return 70 * pow(count_nearest(params), 0.95);
 }
 
 /* Copies the distances of the n rows from `first` on to the rows before them. */
@@ -272,10 +274,19 @@ compare_leaf(Partitioner *p, int n)
 		add_edge_pair(p, i, found[i]);
 }
 
+/* Returns the number of leaders, of n, that a row goes to in the first split. */
+static int
+first_fanout(int n)
+{
+	/* the parts of a small graph would be nearly equal otherwise */
+	return Min(FIRST_FANOUT, n * 3 / 8);
+}
+
+/* Returns that number for a later split. */
 static int
 fanout_at(int depth)
 {
-	return depth == 0 ? FIRST_FANOUT : depth == 1 ? SECOND_FANOUT : 1;
+	return depth == 1 ? SECOND_FANOUT : 1;
 }
 
 /* Returns the number of leaders for more than LEAF_ROWS rows. Later splits aim at half a leaf. */
@@ -307,18 +318,18 @@ choose_leaders(Partitioner *p, Shuffle *part, uint64 nrows, int depth)
 }
 
 /*
- * Reads the next rows of the current bucket into p->tile, at most `most`, and finds their nearest
- * leaders. Returns the number of rows.
+ * Reads the next rows of the current bucket into p->tile, at most `most`, and finds their `fanout`
+ * nearest leaders. Returns the number of rows.
  */
 static int
-find_leaders(Partitioner *p, Shuffle *part, uint64 most, int depth, Assignment *found)
+find_leaders(Partitioner *p, Shuffle *part, uint64 most, int fanout, Assignment *found)
 {
 	int n = shuffle_read(part, p->tile, (int) Min(most, PANEL_QUERIES));
 
 	compare_tile(p, p->tile, n, p->columns.prepared.n, p->dist);
 	for (int i = 0; i < n; i++)
 		find_nearest(p, row_at(p, p->tile, i)->node, p->queries[i],
-					 p->dist + i * p->columns.prepared.width, -1, fanout_at(depth), found[i].parts);
+					 p->dist + i * p->columns.prepared.width, -1, fanout, found[i].parts);
 	return n;
 }
 
@@ -334,8 +345,8 @@ assign_rows(Partitioner *p, uint64 count, uint32 first, int nparts)
 	while (count > 0)
 	{
 		Assignment found[PANEL_QUERIES] = {0};
-		int fanout = nparts > 1 ? FIRST_FANOUT : 1;
-		int n = nparts > 1 ? find_leaders(p, build->graphs, count, 0, found)
+		int fanout = nparts > 1 ? first_fanout(nparts) : 1;
+		int n = nparts > 1 ? find_leaders(p, build->graphs, count, fanout, found)
 						   : shuffle_read(build->graphs, p->tile, 1);
 
 		for (int i = 0; i < n; i++)
@@ -414,7 +425,7 @@ split(Partitioner *p, Shuffle *part, uint64 nrows, int depth, Shuffle *subparts)
 	while (nrows > 0)
 	{
 		Assignment found[PANEL_QUERIES];
-		int n = find_leaders(p, part, nrows, depth, found);
+		int n = find_leaders(p, part, nrows, fanout_at(depth), found);
 
 		for (int i = 0; i < n; i++)
 		{

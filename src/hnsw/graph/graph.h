@@ -368,6 +368,8 @@ extern bool graph_search(GraphSearch *search, const GraphQuery *query, int layer
 extern void graph_search_several(GraphSearch *search, const GraphQuery *query, int ef,
 								 const SearchOptions *options, int n,
 								 void (*use_graph)(void *arg, int number), void *arg);
+/* Moves the nearest discarded nodes to the candidate list, up to ef. Requires search->keep. */
+extern void graph_search_extend(GraphSearch *search, int ef);
 /*
  * Continues a search, without early termination, until the candidate list holds the ef nearest
  * nodes. Discarded nodes return to the list. `wanted` replaces SearchOptions.wanted. No further

@@ -62,6 +62,11 @@
 #define WIDEN_EXPONENT 0.27
 #define MAX_WIDENED_EF 200
 /*
+ * An element's neighbors on layer 0 are selected from this multiple of ef nodes. The further ones
+ * have been visited anyway, and give the lists that near nodes leave short their longer links.
+ */
+#define SELECTION_FACTOR 2
+/*
  * SearchOptions.most_obsolete of inserts. If the mean of 1,500 rows is updated 150 times while they
  * arrive, its dead versions otherwise leave 520 rows unreachable. 2 to 8 leave at most two.
  */
@@ -84,9 +89,9 @@ graph_insert_create(GraphStore *store, int ef_construction, int wanted)
 	insert->ef = insert->ef_construction = ef_construction;
 	insert->options.wanted = wanted;
 	insert->options.most_obsolete = MOST_OBSOLETE;
-	insert->search = graph_search_create(store, false);
+	insert->search = graph_search_create(store, true);
 	insert->select = graph_select_create(
-		store, Max(Max(ef_construction, MAX_WIDENED_EF) + GRAPH_MAX_M, GRAPH_MAX_LINKS + 1));
+		store, SELECTION_FACTOR * Max(ef_construction, MAX_WIDENED_EF) + GRAPH_MAX_M);
 	return insert;
 }
 
@@ -302,6 +307,11 @@ insert_choose_links(GraphInsert *insert, const GraphElement *element)
 	graph_search_drop(search, element->base);
 	if (layer == 0)
 		insert->is_short = GRAPH_LONG_FACTOR * search->query.length < insert_usual_length(search);
+	if (layer == 0 && element->base == NODE_NONE)
+	{
+		graph_search_extend(search, SELECTION_FACTOR * insert->ef);
+		graph_search_drop(search, NODE_NONE);
+	}
 	if (!insert_is_narrow(insert, element, layer))
 		insert_add_far(insert, layer);
 	return search->ncandidates == 0 || insert_select(insert, layer) > 0;

@@ -658,14 +658,20 @@ search_refill(GraphSearch *search)
 }
 
 void
-graph_search_continue(GraphSearch *search, int ef, int wanted)
+graph_search_extend(GraphSearch *search, int ef)
 {
 	Assert(search->keep);
 	/* live nodes that are in the candidate list stay there, even if they are more than ef */
 	search->ef = Max(ef, search->nlive);
-	search->options.wanted = wanted;
 	search->options.bound.rank = 0;
 	search_refill(search);
+}
+
+void
+graph_search_continue(GraphSearch *search, int ef, int wanted)
+{
+	graph_search_extend(search, ef);
+	search->options.wanted = wanted;
 	search->cursor = 0;
 	/* if several graphs were searched, only the earlier ones may have used the frontier */
 	if (search_has_frontier(search))

@@ -60,10 +60,12 @@
 #define HUB_DIVISOR 4
 /*
  * The squared distance between two members of a group is about twice that from their hub. So they
- * are not pruned if alpha is multiplied by this power of itself (1.2^4 = 2.07), but further hubs
+ * are not pruned if alpha is multiplied by this power of itself (1.1^8 = 2.14), but further hubs
  * are. With 20 hubs in each group, searches then miss none of 2,000 inserted rows instead of 699.
  */
-#define HUB_ALPHA_POWER 4
+#define HUB_ALPHA_POWER 8
+/* A candidate is far if its distance exceeds that of the median neighbor by this power of alpha. */
+#define FAR_ALPHA_POWER 4
 /*
  * Range of the number of candidates for which all pairwise distances are computed as a matrix. That
  * is faster than computing them on demand, although a selection needs only 33 % of the pairs. It
@@ -220,7 +222,7 @@ select_far(GraphSelect *select, const Candidate *candidates, int next, int n, in
 		   NodeId *chosen)
 {
 	double alpha = select->store->metric->alpha;
-	double far = alpha * alpha * candidates[limit / 2].dist;
+	double far = pow(alpha, FAR_ALPHA_POWER) * candidates[limit / 2].dist;
 	int nfixed = Max(nkept, limit / 2);
 	int nnear = limit;
 

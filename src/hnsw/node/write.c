@@ -316,7 +316,8 @@ page_store_open(Relation index, IndexState *state)
 		graph_state(state)->layout.vector_size > 0 ? state->vector_quantizer : NULL;
 	pages->store.m = state->params.m;
 	pages->store.size = state_estimate_rows(state);
-	pages->store.end = (double) pages->reader.cache->nblocks * graph_state(state)->layout.slots_per_page;
+	pages->store.end =
+		(double) pages->reader.cache->nblocks * graph_state(state)->layout.slots_per_page;
 	pages->store.metric = code_metric(state->params.spec.metric);
 	page_store_set_readers(&pages->store);
 	pages->store.set_entry = page_store_set_entry;

@@ -207,6 +207,8 @@ gather(const Shuffle *shuffle, uint32 position, uint32 count, char *to)
 {
 	if (shuffle->record_size == sizeof(uint32))
 		gather_sized(shuffle, position, count, to, sizeof(uint32));
+	else if (shuffle->record_size == 3 * sizeof(uint16))
+		gather_sized(shuffle, position, count, to, 3 * sizeof(uint16));
 	else if (shuffle->record_size == sizeof(uint64))
 		gather_sized(shuffle, position, count, to, sizeof(uint64));
 	else
