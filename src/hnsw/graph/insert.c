@@ -214,6 +214,15 @@ insert_has_found(const GraphSearch *search, NodeId node)
 	return false;
 }
 
+/* Adds the nearest discarded nodes to the candidates on layer 0, except `own` and dead ones. */
+static void
+insert_add_discarded(GraphSearch *search, NodeId own)
+{
+	if (search->layer == 0)
+		graph_search_extend(search, SELECTION_FACTOR * search->ef);
+	graph_search_drop(search, own);
+}
+
 /*
  * Adds the neighbors selected one layer higher to the candidates on this one. In a large cluster
  * the search finds only nodes of the same cluster; the neighbors from the higher layer provide
@@ -307,13 +316,11 @@ insert_choose_links(GraphInsert *insert, const GraphElement *element)
 	graph_search_drop(search, element->base);
 	if (layer == 0)
 		insert->is_short = GRAPH_LONG_FACTOR * search->query.length < insert_usual_length(search);
-	if (layer == 0 && element->base == NODE_NONE)
-	{
-		graph_search_extend(search, SELECTION_FACTOR * insert->ef);
-		graph_search_drop(search, NODE_NONE);
-	}
 	if (!insert_is_narrow(insert, element, layer))
+	{
+		insert_add_discarded(search, element->base);
 		insert_add_far(insert, layer);
+	}
 	return search->ncandidates == 0 || insert_select(insert, layer) > 0;
 }
 
@@ -506,7 +513,7 @@ graph_reconnect(GraphInsert *insert, const GraphProbe *probe, NodeId node, int l
 
 	if (!graph_search(search, &probe->query, layer, insert->ef_construction, &insert->options))
 		return;
-	graph_search_drop(search, node);
+	insert_add_discarded(search, node);
 	(void) insert_select(insert, layer);
 	link_to_neighbors(insert, layer, node);
 	link_from_neighbors(insert, layer, node);
