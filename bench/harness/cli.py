@@ -14,9 +14,9 @@ from . import install, report, results, standard
 from .common import ROOT, Failure, say
 
 SIDES_HELP = ("ENGINE[,WORD]...: hnswc, hnswc@COMMIT, hnswc_pgvector, pgvector, installed, "
-              "hnswlib, faiss, qdrant or tantivy, with words such as ivfflat, untuned, included, "
-              "m=32, maintenance_work_mem=64MB, memory=256MB")
-VECTOR_LIBRARIES = ("hnswlib", "faiss", "qdrant")
+              "hnswlib, faiss, symphonyqg, qdrant or tantivy, with words such as ivfflat, untuned, "
+              "included, m=32, maintenance_work_mem=64MB, memory=256MB")
+VECTOR_LIBRARIES = ("hnswlib", "faiss", "symphonyqg", "qdrant")
 RECALLS = (.9, .95, .99)
 
 

@@ -403,6 +403,21 @@ class Faiss(Library):
                 for factor in (2, 4, 6, 8, 12, 16, 32, 64)]
 
 
+class SymphonyQg(Library):
+    method = "hnsw"
+    version = "0.11.1"
+    OPTIONS = {"degree": 32, "ef_construction": 200}  # with defaults
+    COSINE = "l2"
+
+    def __init__(self, text: str) -> None:
+        super().__init__(text)
+        environment = install.pypi_environment("rabitqlib", self.version)
+        self.command = [environment / "bin/python", "-I", ROOT / "bench/symphonyqg_peer.py"]
+
+    def arguments(self) -> list[int]:
+        return [self.options.get(name, default) for name, default in self.OPTIONS.items()]
+
+
 class Qdrant(Library):
     """Qdrant's embedded engine, with a payload index for each column of the filters."""
     method = "hnsw"
@@ -476,7 +491,8 @@ class Tantivy(Side):
         return float(cpu_seconds), int(size)
 
 
-LIBRARIES = {"hnswlib": Hnswlib, "faiss": Faiss, "qdrant": Qdrant, "tantivy": Tantivy}
+LIBRARIES = {"hnswlib": Hnswlib, "faiss": Faiss, "symphonyqg": SymphonyQg, "qdrant": Qdrant,
+             "tantivy": Tantivy}
 
 
 def parse_size(text):

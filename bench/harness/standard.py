@@ -20,7 +20,7 @@ def defaults(name, options=""):
 
 
 def builds_and_searches(name):
-    sides = f"{ALL_INDEXES} pgvector,halfvec hnswlib"
+    sides = f"{ALL_INDEXES} pgvector,halfvec hnswlib symphonyqg"
     return {f"build-{name}": f"build {name} {sides} --rounds 1",
             f"search-{name}": f"search {name} {sides} --distance {SHORT} --recall 0.9 0.99 0.999",
             f"defaults-{name}": defaults(name)}

@@ -15,6 +15,7 @@ LABELS = {  # what the documents call the values of key columns; other values ke
     "pgvector": "pgvector hnsw",
     "pgvector halfvec": "pgvector hnsw on halfvec",
     "qdrant": "Qdrant",
+    "symphonyqg": "SymphonyQG",
     "tantivy": "Tantivy",
     "btree": "ivfflat and a B-tree",
     "INCLUDE": "ivfflat with INCLUDE",
