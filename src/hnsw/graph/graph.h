@@ -503,6 +503,7 @@ typedef struct SelectAround
 	int n;
 	/* the first nkept of `nodes` are always chosen, and may cause others to be pruned */
 	int nkept;
+	int least; /* up to this number, pruned candidates are chosen, too */
 	int limit;
 	/*
 	 * The candidates are elements that are known to exist, and may be compared by their 1-bit codes

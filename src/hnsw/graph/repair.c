@@ -14,7 +14,8 @@
  * cost more than a build.
  *
  * The neighbors that a node keeps are not selected again. Many of them were inserted later and
- * linked from here so that they can be reached. A selection would reject them.
+ * linked from here so that they can be reached. A selection would reject them. They also prune
+ * candidates that are nearer than they are, so pruned ones fill the list up to its old length.
  *
  * Usually only the node's own page is read: the links of removed nodes are in memory
  * (dead_nodes.h), and candidates are compared by their 1-bit codes.
@@ -250,6 +251,7 @@ graph_repair_node(GraphRepair *repair, GraphProbe *probe, NodeId node, int layer
 								.nodes = repair->nodes,
 								.n = repair->nnodes,
 								.nkept = repair->nkept,
+								.least = Min(nold, capacity),
 								.limit = Min(Max(nold + SPARE_LINKS, store->m), capacity),
 								.allows_one_bit = layer == 0};
 		Assert(around.limit >= Min(nold, capacity) && repair->nkept <= around.limit);

@@ -278,13 +278,13 @@ prefer_members(GraphSelect *select, const Candidate *candidates, int nrejected, 
 }
 
 /*
- * Selects up to `limit` neighbors for the node `base` from n sorted candidates, whose codes are
- * select->codes. Existing neighbors that must not be pruned (CANDIDATE_KEPT) are chosen first.
+ * Selects `least` to `limit` neighbors for the node `base` from n sorted candidates, whose codes
+ * are select->codes. Existing neighbors that must not be pruned (CANDIDATE_KEPT) are chosen first.
  * Writes the neighbors to `chosen` and returns their number.
  */
 static int
 select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candidates, int n,
-			int limit, NodeId *chosen)
+			int least, int limit, NodeId *chosen)
 {
 	int nuntested = count_untested(select, base, Min(n, limit / 2));
 	int nchosen = 0;
@@ -326,7 +326,7 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 		prefer_members(select, candidates, nrejected, nchosen, limit);
 	}
 	else if (!select->store->metric->fill && nchosen >= Max(select->store->m / 2, FEW_CHOSEN))
-		return nchosen;
+		limit = least;
 	for (int i = 0; i < nrejected && nchosen < limit; i++)
 		chosen[nchosen++] = candidates[select->rejected[i]].node;
 	return nchosen;
@@ -410,7 +410,7 @@ graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const
 		n = select_look_up(select, layer, candidates, n);
 		select_sort_by_distance(select, query->by_vector, candidates, n);
 	}
-	return select_from(select, query->by_code, candidates, n, limit, chosen);
+	return select_from(select, query->by_code, candidates, n, 0, limit, chosen);
 }
 
 /*
@@ -484,5 +484,5 @@ graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *cho
 		else
 			break;
 	}
-	return select_from(select, base, candidates, n, around->limit, chosen);
+	return select_from(select, base, candidates, n, around->least, around->limit, chosen);
 }
