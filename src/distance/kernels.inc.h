@@ -678,7 +678,8 @@ sign_batch(const SignQuery *query, const void *const *codes, size_t ncodes, floa
 	{
 		Floats rescale = absolute(rescales[k]);
 		Floats p = rounded_product(s.scale, __builtin_convertvector(sums[k], Floats)) + s.offset;
-		Floats along = lesser(s.along * p * p, (Floats){0} + s.square);
+		Floats square = (Floats){0} + s.square;
+		Floats along = lesser(s.along * p * p, square);
 		Floats error = rounded_product(
 			s.error, rescale * square_root(s.square - rounded_product(s.kept, along)));
 		Floats terms = rounded_product(s.unit, absolute(adds[k]) + fabsf(s.add));

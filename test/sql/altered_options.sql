@@ -39,7 +39,7 @@ ALTER TABLE t ALTER k TYPE varchar(9);
 ALTER TABLE t ALTER k TYPE label;
 SELECT pg_relation_filenode('i') = :file AS is_kept;
 ALTER TABLE t ALTER v TYPE vector;
-CREATE EXTENSION citext;
+CREATE EXTENSION citext SCHEMA pg_catalog;
 ALTER TABLE t ALTER k TYPE citext;
 TRUNCATE t;
 SELECT advice FROM hnswc_stats('i');
