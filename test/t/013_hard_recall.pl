@@ -58,7 +58,7 @@ check_recall(
 	metric => 'ip',
 	rows => 8000,
 	recall => 0.948);
-check_recall('random vectors', vector => 'point(i)', rows => 8000, recall => 0.84);
+check_recall('random vectors', vector => 'point(i)', rows => 8000, recall => 0.86);
 
 # The rows with the best scores are not the nearest, so a narrow search would miss more of them.
 my $best = 'ARRAY(SELECT id FROM t ORDER BY (v <-> q) + (id < 4000)::int / 100.0 LIMIT 10)';
