@@ -345,10 +345,12 @@ graph_kill_row(VectorScan *so, RowPlace place, const DeadRow *row)
 					  place.is_duplicate ? PAGE_DUPLICATE : PAGE_ELEMENT, row);
 }
 
+/* The rows that pass a selective filter are often far away, which doubles the cost on average. */
 static double
 graph_first_cost(const VectorScan *so, double wanted, double selectivity)
 {
-	return search_cost(so->state->params.m, scan_beam_width(so, wanted, selectivity), so->nrows);
+	return (2 - selectivity) *
+		   search_cost(so->state->params.m, scan_beam_width(so, wanted, selectivity), so->nrows);
 }
 
 static double
@@ -363,15 +365,13 @@ cost_of_full_scan(const VectorScan *so)
 	return so->nrows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE;
 }
 
-/*
- * Returns true if the rows of a TID set are so few that looking them up is better than a full index
- * scan.
- */
-static bool
-is_small_tid_set(const VectorScan *so, double rows)
+/* Returns the cost of looking up the rows of a TID set; INFINITY if memory is too small for it. */
+static double
+cost_of_lookups(const VectorScan *so, double rows)
 {
-	return rows * (sizeof(Candidate) + sizeof(MappedRow)) <= scan_memory(so) &&
-		   rows * COST_OF_MAPPED_ROW <= cost_of_full_scan(so);
+	Size row_size = row_source_is_lazy(so) ? sizeof(float) : sizeof(Candidate);
+
+	return rows * row_size <= scan_memory(so) ? rows * COST_OF_MAPPED_ROW : INFINITY;
 }
 
 static bool
@@ -382,7 +382,8 @@ graph_add_all(CandidateSource *source, VectorScan *so)
 	if (!source->started)
 	{
 		graph->row_source = NULL;
-		if (so->results.tid_set == NULL || !is_small_tid_set(so, so->results.tid_set->nrows))
+		if (so->results.tid_set == NULL ||
+			cost_of_lookups(so, (double) so->results.tid_set->nrows) > cost_of_full_scan(so))
 		{
 			full_scan_begin(&graph->full_scan, so);
 			return full_scan_advance(&graph->full_scan, so);
@@ -400,7 +401,7 @@ graph_add_all(CandidateSource *source, VectorScan *so)
 static double
 graph_cost_of_all(const VectorScan *so, double rows)
 {
-	double cost = Min(rows * COST_OF_MAPPED_ROW, cost_of_full_scan(so));
+	double cost = fmin(cost_of_lookups(so, rows), cost_of_full_scan(so));
 
 	/* sketches do not tell which rows are nearest, so all are read from the table */
 	return so->type->sketch_dims > 0 ? cost + rows * COST_OF_FETCHED_ROW : cost;
@@ -450,8 +451,8 @@ graph_start(VectorScan *so)
 		query->by_vector = graph->by_code;
 	if (graph->keys.columns != NULL)
 	{
-		graph->keys.n = key_find_all(graph->keys.columns, &graph->pages->reader, so->desc->keyData,
-									 so->desc->numberOfKeys, ROWS_WITH_VECTOR, &graph->keys.graphs);
+		graph->keys.n = key_find_all(graph->keys.columns, &graph->pages->reader, so->keys,
+									 so->nkeys, ROWS_WITH_VECTOR, &graph->keys.graphs);
 		so->is_empty = graph->keys.n == 0;
 		so->nrows = 0;
 		for (int i = 0; i < graph->keys.n; i++)

@@ -40,13 +40,6 @@ typedef struct FullScan
 	VisitedSet *met; /* during recovery, since an element of a key may be read twice */
 } FullScan;
 
-/* A row of a TID set, and the element to which its entry in the row map leads. */
-typedef struct MappedRow
-{
-	NodeId node;
-	ItemPointerData tid;
-} MappedRow;
-
 typedef struct RowSource RowSource;
 
 typedef struct GraphSource
@@ -141,6 +134,8 @@ extern int rerank_read_duplicates(void *arg, DuplicateCursor *cursor, const Item
 
 /* row_source.c */
 
+/* Returns true if the elements of rows are read only in the order of their 1-bit codes. */
+extern bool row_source_is_lazy(const VectorScan *so);
 /* Returns the state for ordering the rows of so->results.tid_set, allocated in so->scan_cxt. */
 extern RowSource *row_source_begin(VectorScan *so);
 /*

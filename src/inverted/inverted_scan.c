@@ -54,8 +54,7 @@ static const KeySet *
 start_keys(VectorScan *so)
 {
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
-	const KeySet *keys =
-		key_set_create(so->desc->indexRelation, so->desc->keyData, so->desc->numberOfKeys);
+	const KeySet *keys = key_set_create(so->desc->indexRelation, so->keys, so->nkeys);
 	WordStatistics statistics = {0};
 
 	inverted_add_statistics(so->desc->indexRelation, keys, &(QueryTerms){0}, &statistics);

@@ -451,8 +451,7 @@ start_range(IvfSource *ivf, VectorScan *so)
 {
 	const WantedLeaves *range;
 
-	ivf->keys.set =
-		key_set_create(so->desc->indexRelation, so->desc->keyData, so->desc->numberOfKeys);
+	ivf->keys.set = key_set_create(so->desc->indexRelation, so->keys, so->nkeys);
 	find_range(ivf, so);
 	range = ivf->range;
 	ivf->search->meta = range->meta;

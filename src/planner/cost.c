@@ -202,7 +202,7 @@ path_is_filter_indexed(const IndexPath *path)
 	ListCell *cell;
 
 	foreach (cell, rel->baserestrictinfo)
-		if (!is_redundant_with_indexclauses(lfirst(cell), path->indexclauses))
+		if (!key_path_applies(path, lfirst(cell)))
 			pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &filtered);
 	if (filtered == NULL)
 		return false;
@@ -372,6 +372,7 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	double selectivity;
 	double row_visits;
 	double scanned;
+	ListCell *cell;
 
 	memset(&generic, 0, sizeof(generic));
 	*indexCorrelation = 0.0;
@@ -389,6 +390,10 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 		return;
 	}
 	genericcostestimate(root, path, loop_count, &generic);
+	foreach (cell, path->indexclauses)
+		if (key_is_union(lfirst(cell)))
+			generic.indexSelectivity *= clause_selectivity(
+				root, (Node *) lfirst_node(IndexClause, cell)->rinfo, 0, JOIN_INNER, NULL);
 	read_model(root, path, &model);
 	if (handler_vector_column(path->indexinfo) > 0)
 		/*

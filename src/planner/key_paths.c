@@ -5,7 +5,8 @@
  * (array), IS NULL, or by a boolean column itself. The planner finds these conditions, also for the
  * inner side of nested loops. Because amoptionalkey is false, it makes no path without a condition
  * on the first column. hnswcostestimate() rejects paths without a condition on one of the others.
- * With IndexKind.has_key_ranges, any condition on the first column is enough.
+ * With IndexKind.has_key_ranges, any condition on the first column is enough. key_clauses() also
+ * accepts an OR of conditions that fix one column.
  * Some flags of the access method are right only for indexes with key columns. key_index_describe()
  * sets them for each of these indexes.
  *
@@ -25,6 +26,7 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/paths.h"
+#include "optimizer/restrictinfo.h"
 #include "planner/key_paths.h"
 #include "planner/policies.h"
 #include "planner/standard_paths.h"
@@ -137,6 +139,68 @@ note_clauses(PlannerInfo *root, IndexPath *path, double loop_count, Cost *startu
 	*startup = *total = *selectivity = *correlation = *pages = 0;
 }
 
+/*
+ * Adds an IndexClause for each key union (query/key_conditions.h) on a column that `clauses` do not
+ * fix. It has no indexquals and is lossy, so that PostgreSQL leaves the condition in the filter.
+ */
+static List *
+add_key_unions(PlannerInfo *root, const IndexOptInfo *info, List *clauses)
+{
+	Relation index = index_open(info->indexoid, NoLock);
+	ListCell *cell;
+	ListCell *other;
+
+	foreach (cell, info->indrestrictinfo)
+	{
+		RestrictInfo *condition = lfirst(cell);
+		KeyUnion *keys = key_union_find((Node *) condition->clause, index, info->rel->relid);
+		bool is_needed = keys != NULL && restriction_is_securely_promotable(condition, info->rel);
+		IndexClause *clause;
+		int at = 0;
+
+		foreach (other, is_needed ? clauses : NIL)
+		{
+			clause = lfirst(other);
+			at += clause->indexcol <= keys->column;
+			is_needed &= clause->indexcol != keys->column || key_values(root, info, clause) == 0;
+		}
+		if (!is_needed)
+			continue;
+		clause = makeNode(IndexClause);
+		clause->rinfo = condition;
+		clause->lossy = true;
+		clause->indexcol = (AttrNumber) keys->column;
+		clauses = list_insert_nth(clauses, at, clause);
+	}
+	index_close(index, NoLock);
+	return clauses;
+}
+
+/* Returns the conditions that an IndexClause lets a scan apply. */
+static List *
+key_quals(const IndexClause *clause)
+{
+	return key_is_union(clause) ? list_make1(clause->rinfo) : clause->indexquals;
+}
+
+List *
+key_path_quals(const IndexPath *path)
+{
+	List *quals = NIL;
+	ListCell *cell;
+
+	foreach (cell, path->indexclauses)
+		quals = list_concat(quals, key_quals(lfirst(cell)));
+	return quals;
+}
+
+bool
+key_path_applies(const IndexPath *path, RestrictInfo *condition)
+{
+	return is_redundant_with_indexclauses(condition, path->indexclauses) ||
+		   list_member_ptr(key_path_quals(path), condition);
+}
+
 bool
 key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses)
 {
@@ -149,9 +213,10 @@ key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses)
 	finder->index = *index;
 	finder->index.nkeycolumns = handler_vector_column(index);
 	finder->index.amcanorderbyop = false;
+	finder->index.amoptionalkey = true; /* a key union may fix the first column */
 	SET_COST_ESTIMATOR(&finder->index, note_clauses);
 	(void) standard_paths_of_indexes(root, index->rel, list_make1(finder));
-	*clauses = finder->clauses;
+	*clauses = add_key_unions(root, index, list_copy(finder->clauses));
 	return key_count(root, index, *clauses) > 0;
 }
 
@@ -170,6 +235,8 @@ key_values(PlannerInfo *root, const IndexOptInfo *index, const IndexClause *clau
 {
 	ListCell *cell;
 
+	if (key_is_union(clause))
+		return list_length(((BoolExpr *) clause->rinfo->clause)->args);
 	foreach (cell, clause->indexquals)
 	{
 		Node *qual = (Node *) lfirst_node(RestrictInfo, cell)->clause;
@@ -243,7 +310,7 @@ key_bounds(PlannerInfo *root, const IndexPath *path)
 
 		if (clause->indexcol > nfixed)
 			break;
-		bounds = list_concat(bounds, clause->indexquals);
+		bounds = list_concat(bounds, key_quals(clause));
 		if (key_values(root, path->indexinfo, clause) > 0)
 			nfixed = clause->indexcol + 1;
 	}

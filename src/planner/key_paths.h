@@ -41,4 +41,16 @@ extern double key_values(PlannerInfo *root, const IndexOptInfo *index, const Ind
  */
 extern List *key_bounds(PlannerInfo *root, const IndexPath *path);
 
+/* Returns true if an IndexClause stands for a key union (query/key_conditions.h). */
+static inline bool
+key_is_union(const IndexClause *clause)
+{
+	return clause->indexquals == NIL;
+}
+
+/* Returns the RestrictInfos by which a path's scan selects its keys. */
+extern List *key_path_quals(const IndexPath *path);
+/* Returns true if a path's scan finds only rows that pass a condition. */
+extern bool key_path_applies(const IndexPath *path, RestrictInfo *condition);
+
 #endif /* HNSWC_KEY_PATHS_H */

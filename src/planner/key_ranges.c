@@ -140,9 +140,7 @@ cost_of_search(PlannerInfo *root, const IndexPath *path, const IndexPath *ranges
 	double scanned = Max(info->tuples * most_passing(root, ranges, key_bounds(root, path)), 1);
 	double passing =
 		Max(info->rel->tuples * most_passing(root, ranges, info->rel->baserestrictinfo), 1);
-	double found = Max(
-		info->tuples * most_passing(root, ranges, get_quals_from_indexclauses(path->indexclauses)),
-		passing);
+	double found = Max(info->tuples * most_passing(root, ranges, key_path_quals(path)), passing);
 	/* a larger LIMIT needs as wide a search as a filter that leaves ten of its rows */
 	double cost = keys * methods->planned_cost(&settings, scanned / keys,
 											   passing / found * EXPECTED_LIMIT / wanted) +

@@ -153,25 +153,28 @@ estimate_matches(PlannerInfo *root, IndexPath *path, double loop_count, Cost *st
 	*pages = costs.numIndexPages;
 }
 
-/* Returns the index scan of a path that match_paths_add() has made, and NULL for other paths. */
-static const IndexPath *
-match_scan(const Path *path)
+/* Returns true if a bitmap is a usable scan of a MatchIndex, or one for each arm of an OR. */
+static bool
+is_match_bitmap(const Path *bitmap)
 {
-	const IndexPath *scan = IsA(path, BitmapHeapPath)
-								? (const IndexPath *) ((const BitmapHeapPath *) path)->bitmapqual
-								: NULL;
+	const IndexPath *scan = (const IndexPath *) bitmap;
+	ListCell *cell;
 
-	return scan != NULL && IsA(scan, IndexPath) &&
-				   (void (*)(void)) scan->indexinfo->amcostestimate ==
-					   (void (*)(void)) estimate_matches
-			   ? scan
-			   : NULL;
+	if (!IsA(bitmap, BitmapOrPath))
+		return IsA(scan, IndexPath) && scan->indextotalcost < LAST_RESORT_COST &&
+			   (void (*)(void)) scan->indexinfo->amcostestimate ==
+				   (void (*)(void)) estimate_matches;
+	foreach (cell, ((const BitmapOrPath *) bitmap)->bitmapquals)
+		if (!is_match_bitmap(lfirst(cell)))
+			return false;
+	return true;
 }
 
 bool
 match_is_path(const Path *path)
 {
-	return match_scan(path) != NULL;
+	return IsA(path, BitmapHeapPath) &&
+		   is_match_bitmap(((const BitmapHeapPath *) path)->bitmapqual);
 }
 
 /* Adds the bitmap scans of one index. PostgreSQL makes them for a copy of the table. */
@@ -192,8 +195,9 @@ add_paths_of_index(PlannerInfo *root, IndexOptInfo *index)
 	copy->amhasgetbitmap = true;
 	copy->amhasgettuple = copy->amcanorderbyop = false;
 	SET_COST_ESTIMATOR(copy, estimate_matches);
-	copy->indrestrictinfo = list_concat(own, index->indrestrictinfo);
+	copy->indrestrictinfo = list_concat_copy(own, index->indrestrictinfo);
 	table = *rel;
+	table.baserestrictinfo = list_concat(own, rel->baserestrictinfo); /* for the arms of an OR */
 	table.indexlist = list_make1(copy);
 	table.joininfo = list_concat(joined, rel->joininfo);
 	table.pathlist = table.partial_pathlist = table.ppilist = NIL;
@@ -202,10 +206,10 @@ add_paths_of_index(PlannerInfo *root, IndexOptInfo *index)
 	foreach (cell, table.pathlist)
 	{
 		Path *path = lfirst(cell);
-		const IndexPath *scan = match_scan(path);
 
-		if (scan != NULL && scan->indextotalcost < LAST_RESORT_COST)
-			add_path(rel, (Path *) create_bitmap_heap_path(root, rel, (Path *) scan,
+		if (match_is_path(path))
+			add_path(rel, (Path *) create_bitmap_heap_path(root, rel,
+														   ((BitmapHeapPath *) path)->bitmapqual,
 														   PATH_REQ_OUTER(path), 1, 0));
 	}
 }

@@ -250,16 +250,17 @@ path_add_if_missing(PlannerInfo *root, RelOptInfo *rel, IndexPath *path)
 }
 
 /*
- * Returns true if a table has a condition with = ANY. Before PostgreSQL 17, the planner's ordered
- * paths leave it out unless it is on the first column.
+ * Returns true if a table has a condition with = ANY or OR. The planner's ordered paths leave out
+ * an OR, and before PostgreSQL 17 also = ANY unless it is on the first column.
  */
 static bool
-has_array_condition(const RelOptInfo *rel)
+has_several_keys(const RelOptInfo *rel)
 {
 	ListCell *cell;
 
 	foreach (cell, rel->baserestrictinfo)
-		if (IsA(lfirst_node(RestrictInfo, cell)->clause, ScalarArrayOpExpr))
+		if (IsA(lfirst_node(RestrictInfo, cell)->clause, ScalarArrayOpExpr) ||
+			is_orclause(lfirst_node(RestrictInfo, cell)->clause))
 			return true;
 	return false;
 }
@@ -277,7 +278,7 @@ paths_add(PlannerInfo *root, RelOptInfo *rel)
 
 		if (handler_owns_index(info) && (info->indpred == NIL || info->predOK) &&
 			(!has_ordered_path(root, rel, info, 0) ||
-			 (handler_vector_column(info) > 1 && has_array_condition(rel))))
+			 (handler_vector_column(info) > 1 && has_several_keys(rel))))
 			path_add_if_missing(root, rel, path_by_distance(root, rel, info));
 	}
 }

@@ -3,15 +3,11 @@
  */
 #include "postgres.h"
 
-#include "access/transam.h"
-#include "index/column/element.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/appendinfo.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "planner/policies.h"
-#include "query/expression.h"
-#include "utils/lsyscache.h"
 
 static Node *
 is_true(Node *condition)
@@ -50,48 +46,10 @@ policies_of_table(PlannerInfo *root, Index table)
 	return conditions;
 }
 
-static Node *
-without_relabeling(Node *expr)
-{
-	while (IsA(expr, RelabelType))
-		expr = (Node *) ((RelabelType *) expr)->arg;
-	return expr;
-}
-
-/* An IsColumn callback. */
-static bool
-is_key(Node *expr, void *key)
-{
-	return equal(without_relabeling(expr), without_relabeling(key));
-}
-
-/* Returns true if an equality has the same results with an index's collation as with its own. */
-static bool
-suits_collation(const Comparison *equality, Oid collation)
-{
-	return !OidIsValid(collation) || equality->collation == collation ||
-		   (equality->opno < FirstUnpinnedObjectId && OidIsValid(equality->collation) &&
-			get_collation_isdeterministic(equality->collation) &&
-			get_collation_isdeterministic(collation));
-}
-
-bool
-policy_fixes_key(Node *condition, Node *key, Oid family, Oid collation, Comparison *found)
-{
-	*found = (Comparison){0};
-	if (IsA(condition, NullTest))
-		return ((NullTest *) condition)->nulltesttype == IS_NULL &&
-			   is_key((Node *) ((NullTest *) condition)->arg, key);
-	return comparison_find(condition, is_key, key, found) && !found->needs_all &&
-		   !contain_vars_of_level(found->value, 0) && !expr_is_volatile(found->value) &&
-		   get_op_opfamily_strategy(found->opno, family) == HNSWC_EQUAL_STRATEGY &&
-		   suits_collation(found, collation);
-}
-
 bool
 policy_fixes_column(Node *condition, const IndexOptInfo *index, int column, Comparison *found)
 {
-	return policy_fixes_key(condition,
-							(Node *) list_nth_node(TargetEntry, index->indextlist, column)->expr,
-							index->opfamily[column], index->indexcollations[column], found);
+	return key_is_fixed(condition,
+						(Node *) list_nth_node(TargetEntry, index->indextlist, column)->expr,
+						index->opfamily[column], index->indexcollations[column], found);
 }

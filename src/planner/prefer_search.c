@@ -23,6 +23,7 @@
 #include "planner/cost.h"
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
+#include "planner/key_paths.h"
 #include "planner/match_paths.h"
 #include "planner/path.h"
 #include "planner/replan.h"
@@ -71,10 +72,13 @@ has_unknown_key(const IndexPath *path)
 {
 	ListCell *cell;
 
-	foreach (cell, get_quals_from_indexclauses(path->indexclauses))
+	foreach (cell, key_path_quals(path))
 	{
 		Expr *clause = lfirst_node(RestrictInfo, cell)->clause;
 
+		/* the arms of a key union may hide a parameter anywhere */
+		if (is_orclause(clause))
+			return true;
 		if ((IsA(clause, OpExpr) && !IsA(get_rightop(clause), Const)) ||
 			(IsA(clause, ScalarArrayOpExpr) &&
 			 !IsA(lsecond(((ScalarArrayOpExpr *) clause)->args), Const)))
@@ -98,7 +102,7 @@ is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
 	ListCell *cell;
 
 	foreach (cell, info->indrestrictinfo)
-		if (!is_redundant_with_indexclauses(lfirst(cell), keyed->indexclauses))
+		if (!key_path_applies(keyed, lfirst(cell)))
 			others = lappend(others, lfirst(cell));
 	selectivity = clauselist_selectivity(root, others, 0, JOIN_INNER, NULL);
 	return path_is_filter_indexed(keyed) &&

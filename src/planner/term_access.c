@@ -20,24 +20,6 @@
 #include "rewrite/rewriteManip.h"
 #include "utils/lsyscache.h"
 
-/* Returns a column of an index, counted from 0, as a simplified expression of table 1. */
-static Node *
-key_expression(Relation index, int column)
-{
-	const int16 *numbers = index->rd_index->indkey.values;
-	int before = 0; /* expressions before this one */
-	Oid type;
-	int32 typmod;
-	Oid collation;
-
-	for (int i = 0; i < column; i++)
-		before += numbers[i] == 0;
-	if (numbers[column] == 0)
-		return list_nth(RelationGetIndexExpressions(index), before);
-	get_atttypetypmodcoll(index->rd_index->indrelid, numbers[column], &type, &typmod, &collation);
-	return (Node *) makeVar(1, numbers[column], type, typmod, collation, 0);
-}
-
 /* Returns true if rows with different values of the key columns share no postings. */
 static bool
 separates_keys(Relation index)
@@ -52,9 +34,9 @@ find_fixed_key(Relation index, Node *condition)
 	FixedKey *fixed = palloc0(sizeof(FixedKey));
 
 	for (; fixed->column < element_column(index); fixed->column++)
-		if (policy_fixes_key(condition, key_expression(index, fixed->column),
-							 index->rd_opfamily[fixed->column],
-							 index->rd_indcollation[fixed->column], &fixed->comparison))
+		if (key_is_fixed(condition, key_expression(index, fixed->column),
+						 index->rd_opfamily[fixed->column], index->rd_indcollation[fixed->column],
+						 &fixed->comparison))
 			return fixed;
 	return NULL;
 }

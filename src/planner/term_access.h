@@ -27,7 +27,7 @@ typedef enum TermAccess
 typedef struct FixedKey
 {
 	int column;            /* counted from 0 */
-	Comparison comparison; /* from policy_fixes_key() */
+	Comparison comparison; /* from key_is_fixed() */
 } FixedKey;
 
 /*

@@ -1,5 +1,5 @@
 /*
- * executor_internals.c: a scan's uses of private state of the executor and of the heap.
+ * executor_internals.c: a scan's uses of private state of the executor, the heap and the btree.
  *
  * Each function says why it does not use a supported interface. Check them for each new major
  * version of PostgreSQL. docs/ARCHITECTURE.md lists such uses in other files.
@@ -7,12 +7,14 @@
 #include "postgres.h"
 
 #include "access/heapam.h"
+#include "access/nbtree.h"
 #include "access/relscan.h"
 #include "access/tableam.h"
 #include "compat.h"
 #include "miscadmin.h"
 #include "scan/executor_internals.h"
 #include "scan/scan.h"
+#include "scan/strategy.h"
 #include "storage/predicate.h"
 #include "store/optimistic.h"
 
@@ -112,6 +114,38 @@ internals_count_removed(VectorScan *so, double by_filter, double by_recheck)
 	InstrCountFiltered2(so->nodes.node, by_recheck);
 }
 
+/*
+ * Takes the matches of a page from the btree's private state, as btgetbitmap() does. A call of
+ * index_getnext_tid() for each would take three times as long if keys repeat.
+ */
+double
+internals_read_btree(IndexScanDesc btree, TidSet *rows)
+{
+	BTScanPos page = &((BTScanOpaque) btree->opaque)->currPos;
+	int first;
+
+	CHECK_FOR_INTERRUPTS();
+	if (index_getnext_tid(btree, ForwardScanDirection) == NULL)
+		return 0;
+	first = page->itemIndex;
+	page->itemIndex = page->lastItem;
+	for (int i = first; i <= page->itemIndex; i++)
+		tidset_add(rows, &page->items[i].heapTid);
+	pgstat_count_index_tuples(btree->indexRelation, page->itemIndex - first);
+	return COST_OF_BTREE_ROW * (page->itemIndex - first + 1) +
+		   COST_OF_BTREE_ENTRY *
+			   (page->items[page->itemIndex].indexOffset - page->items[first].indexOffset + 1);
+}
+
+/* Returns the page that a cursor reads n pages after `block`, or InvalidBlockNumber. */
+static BlockNumber
+page_after(const TableCursor *cursor, BlockNumber block, int n)
+{
+	for (; n > 0 && block != InvalidBlockNumber; n--)
+		block = cursor->only != NULL ? tidset_next_block(cursor->only, block + 1) : block + 1;
+	return block;
+}
+
 /* Finds the visible rows of the cursor's page, as a bitmap heap scan does. */
 static void
 find_visible_rows(VectorScan *so, TableCursor *cursor)
@@ -122,7 +156,10 @@ find_visible_rows(VectorScan *so, TableCursor *cursor)
 	bool all_visible;
 
 	CHECK_FOR_INTERRUPTS();
-	reader_prefetch(&so->table_pages, block + 2 * PAGES_AHEAD, 0, SizeOfPageHeaderData);
+	for (int i = 0; i < lengthof(cursor->soon); i++)
+		cursor->soon[i] = cursor->soon[i] == 0 ? page_after(cursor, block, (i + 1) * PAGES_AHEAD)
+											   : page_after(cursor, cursor->soon[i], 1);
+	reader_prefetch(&so->table_pages, cursor->soon[1], 0, SizeOfPageHeaderData);
 	cursor->nrows = cursor->next_row = 0;
 	LockBuffer(cursor->buffer, BUFFER_LOCK_SHARE);
 	page = BufferGetPage(cursor->buffer);
@@ -134,9 +171,11 @@ find_visible_rows(VectorScan *so, TableCursor *cursor)
 		ItemId item = PageGetItemId(page, root);
 		ItemPointerData tid;
 
-		/* prefetch the same offset of a later page: tuples lie at similar offsets on all pages */
-		reader_prefetch(&so->table_pages, block + PAGES_AHEAD, ItemIdGetOffset(item) % BLCKSZ, 1);
 		ItemPointerSet(&tid, block, root);
+		if (cursor->only != NULL && !tidset_has(cursor->only, &tid))
+			continue;
+		/* prefetch the same offset of a later page: tuples lie at similar offsets on all pages */
+		reader_prefetch(&so->table_pages, cursor->soon[0], ItemIdGetOffset(item) % BLCKSZ, 1);
 		cursor->roots[cursor->nrows] = root;
 		if (all_visible && ItemIdIsNormal(item))
 		{

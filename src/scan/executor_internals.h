@@ -1,5 +1,5 @@
 /*
- * executor_internals.h: what a scan does with private state of the executor and of the heap.
+ * executor_internals.h: what a scan does with private state of the executor, heap and btree.
  */
 #ifndef HNSWC_EXECUTOR_INTERNALS_H
 #define HNSWC_EXECUTOR_INTERNALS_H
@@ -31,7 +31,11 @@ extern void internals_pin_row(VectorScan *so, const ItemPointerData *tid);
  * "Rows Removed by Filter" and "Rows Removed by Index Recheck".
  */
 extern void internals_count_removed(VectorScan *so, double by_filter, double by_recheck);
-
+/*
+ * Adds the TIDs that a forward scan of a btree finds on its next page to a TID set. Returns their
+ * cost (strategy.h) without that of the buffers, and 0 at the end of the scan.
+ */
+extern double internals_read_btree(IndexScanDesc btree, TidSet *rows);
 
 /*
  * State of a sequential scan of the heap that an index scan runs itself. Zero it before the first
@@ -39,10 +43,11 @@ extern void internals_count_removed(VectorScan *so, double by_filter, double by_
  */
 typedef struct TableCursor
 {
-	const TidSet *only; /* if set, only the pages of these rows are read */
-	TidCursor ahead;    /* for requesting the pages of `only` */
-	PageSequence pages; /* all pages, if `only` is NULL */
-	Buffer buffer;      /* the present page, pinned; `rows` has its visible tuples */
+	const TidSet *only;  /* if set, only these rows are read */
+	BlockNumber soon[2]; /* pages whose tuples and whose line pointers are prefetched */
+	TidCursor ahead;     /* for requesting the pages of `only` */
+	PageSequence pages;  /* all pages, if `only` is NULL */
+	Buffer buffer;       /* the present page, pinned; `rows` has its visible tuples */
 	int nrows;
 	int next_row;
 	HeapTupleData rows[MaxHeapTuplesPerPage];

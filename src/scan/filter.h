@@ -14,43 +14,53 @@
 #include "nodes/execnodes.h"
 #include "scan/tidset.h"
 
-/* The way in which RowFilter.collect() finds the TIDs. */
+/* The way in which a TidSource finds its TIDs. */
 typedef enum TidSetOrigin
 {
-	TIDS_FROM_BTREE,  /* one scan of a btree, which can pause after any row */
-	TIDS_FROM_BITMAP, /* a bitmap scan of one or more indexes, which cannot pause */
+	TIDS_FROM_BTREE,  /* one scan of a btree, which can pause after any page */
+	TIDS_FROM_BITMAP, /* a bitmap scan of other indexes or for an OR, which cannot pause */
+	TIDS_FROM_GIN,    /* the same for a GIN index, which calls a function for each row */
 	TIDS_FROM_RANGES, /* a bitmap scan of a BRIN index, which finds only whole pages */
-	TIDS_FROM_TABLE,  /* a sequential scan of the table, which cannot pause */
+	TIDS_FROM_KEYS,   /* a bitmap scan for a policy's access list with many keys */
 } TidSetOrigin;
 
+/* A way to find the rows that pass a part of the filter. */
+typedef struct TidSource
+{
+	TidSetOrigin origin;
+	ExprState *conditions; /* that part; NULL if the plan node's filter has it */
+	double planned;        /* the planner's estimate of the fraction of the table that passes */
+	double fraction;       /* that estimate, corrected by rows_sample() and by `rows` */
+	bool is_sampled;
+	/* the planner's cost of a bitmap, or a btree's cost until now */
+	double cost;
+	TidSet *rows; /* collected so far */
+} TidSource;
+
 /*
- * A provider of the TID set of rows that pass the filter: a Filtered Vector Scan node, or
- * table_scan.c for a plain index scan. Only the provider writes this struct. The scan reads it and
- * calls collect().
+ * The part of a Filtered Vector Scan node that provides the TID set, and may keep it across
+ * rescans. The scan writes only the estimates of the sources.
  */
 typedef struct RowFilter
 {
 	/*
-	 * Adds the TIDs of rows that pass to `rows`, and sets is_complete after the last one. With
-	 * TIDS_FROM_BTREE it pauses once there are more than `most`, and the next call continues. NULL
-	 * if the node cannot collect TIDs for its present parameters.
+	 * Collects the TIDs of an unread source. After the last one, removes it from `unread`, and
+	 * restricts `rows` to them. A btree pauses once its cost exceeds `budget`, and the next call
+	 * continues. NULL if the node has no source for its present parameters.
 	 */
-	void (*collect)(struct RowFilter *filter, IndexScanDesc scan, double most);
-	TidSetOrigin origin;
+	void (*collect)(struct RowFilter *filter, TidSource *source, double budget);
 	/*
-	 * Set if collect() with INFINITY looks up the keys of a policy's access list, whatever the
-	 * origin is. That can take longer than a search. Returns their number, but may stop counting
-	 * after `most`; INFINITY if collect() must not look them up.
+	 * For TIDS_FROM_KEYS, which can take longer than a search: returns the number of keys, but may
+	 * stop counting after `most`; INFINITY if collect() must not look them up.
 	 */
 	double (*count_keys)(struct RowFilter *filter, double most);
-	TidSet *rows;     /* TIDs collected so far; a plan node may keep them across rescans */
-	bool is_complete; /* `rows` has all rows that pass */
-	/* the conditions that define `rows` (Recheck Cond), to test a row fetched from the table */
-	ExprState *conditions;
-	double expected; /* the planner's estimate of the size of the complete TID set */
-	/* cost of collecting `expected` TIDs; with TIDS_FROM_TABLE, only of reading the pages */
-	double collect_cost;
-	PlanState *node; /* the Filtered Vector Scan node; NULL for a plain index scan */
+	List *unread;      /* TidSources */
+	TidSet *rows;      /* the rows that all other sources have found; NULL if there is none */
+	List *conditions;  /* the ExprStates of all sources (Recheck Cond) */
+	List *unproven;    /* those that a member of `rows` may fail */
+	double table_rows; /* as the planner has assumed */
+	double planned;    /* the planner's estimate of the number of rows that pass all sources */
+	PlanState *node;
 } RowFilter;
 
 /*

@@ -44,6 +44,7 @@ results_reset(ScanResults *results)
 	resetStringInfo(&results->returned);
 	results->tid_set = results->done = NULL;
 	results->tid_set_was_tested = false;
+	results->tests = (TableTests){0};
 }
 
 ScanResult *

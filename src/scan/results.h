@@ -48,6 +48,15 @@ typedef struct ScanResult
 	uint32 nrejected;
 } ScanResult;
 
+/* The tests in the table of rows from the index, as far as these are in the TID set. */
+typedef struct TableTests
+{
+	double nrows;
+	double nfailed;
+	double among;       /* size of the TID set; 0 without one */
+	double next_review; /* the number of failed tests at which scan_review() runs again */
+} TableTests;
+
 /* The re-ranked rows that a vector index scan has yet to return, and counts of earlier ones. */
 typedef struct ScanResults
 {
@@ -82,12 +91,9 @@ typedef struct ScanResults
 	int64 ndropped_before_inline;
 	/* TIDs of the latest rows handed out; moved to `done` before a search that may repeat them */
 	StringInfoData returned;
-	const TidSet *tid_set; /* rows outside this TID set fail the filter or the joins; or NULL */
-	/*
-	 * Do not try to shrink `tid_set` by testing all its rows against the rest of the filter: that
-	 * has been tried, or it already reflects the whole filter.
-	 */
-	bool tid_set_was_tested;
+	const TidSet *tid_set;   /* rows outside this TID set fail the filter or the joins; or NULL */
+	bool tid_set_was_tested; /* `tid_set` reflects the whole filter */
+	TableTests tests;
 	/* rows to skip because they have been returned; or NULL */
 	TidSet *done;
 } ScanResults;

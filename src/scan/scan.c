@@ -15,6 +15,7 @@
 #include "access/relscan.h"
 #include "cacheline.h"
 #include "miscadmin.h"
+#include "query/key_conditions.h"
 #include "query/left_out.h"
 #include "scan/executor_internals.h"
 #include "scan/scan.h"
@@ -125,6 +126,7 @@ attach_to_plan(VectorScan *so)
 	if (node != NULL && node->plan->qual != NIL)
 		so->cutoff = cutoff_find(node, so->nodes.order, RelationGetRelid(so->desc->indexRelation));
 	so->quals = included_quals_find(node, so->desc->indexRelation, so->state);
+	so->key_unions = key_unions_open(node, so->desc->indexRelation);
 	rows_open(so);
 	MemoryContextSwitchTo(old);
 }
@@ -168,6 +170,20 @@ start_order(const VectorScan *so)
 	return order;
 }
 
+/* Sets so->keys for the present values of the parameters. */
+static void
+start_keys(VectorScan *so)
+{
+	ListCell *cell;
+
+	so->nkeys = so->desc->numberOfKeys;
+	so->keys = palloc((so->nkeys + list_length(so->key_unions)) * sizeof(ScanKeyData));
+	for (int i = 0; i < so->nkeys; i++)
+		so->keys[i] = so->desc->keyData[i];
+	foreach (cell, so->key_unions)
+		so->keys[so->nkeys++] = key_union_evaluate(lfirst(cell), so->nodes.node);
+}
+
 void
 scan_start(VectorScan *so)
 {
@@ -209,6 +225,7 @@ scan_start(VectorScan *so)
 	if (query->given && !so->type->is_array && so->state->vector_quantizer != NULL)
 		query->by_vector = code_query(so->state->vector_quantizer, query->vector_memory,
 									  query->vector, query->scratch);
+	start_keys(so);
 	so->methods->start(so);
 	so->counters.beam_width = so->settings.beam_width;
 	so->counters.has_query = query->given;
@@ -229,7 +246,7 @@ scan_start(VectorScan *so)
 		so->settings.reads_part = false;
 	}
 	if (is_index_scan)
-		so->filter = rows_create_filter(so);
+		so->filter = NULL;
 	MemoryContextSwitchTo(old);
 }
 
@@ -303,13 +320,16 @@ find_result(VectorScan *so, bool allow_bound)
 	while (so->source != NULL && so->results.ntaken < so->source->target)
 	{
 		ScanResult *nearest = results_nearest(&so->results);
+		/* a candidate beyond the horizon can wait, because the next step may find nearer ones */
+		double dist = Min(nearest != NULL ? nearest->dist : INFINITY, so->source->horizon);
 
-		if (nearest == NULL || queue_may_be_nearer(&so->queue, code_compressed(nearest->dist)))
+		if ((nearest == NULL && dist == INFINITY) ||
+			queue_may_be_nearer(&so->queue, code_compressed(dist)))
 		{
 			if (!rerank_next(so))
 				return FIND_NONE;
 		}
-		else if (nearest->dist > so->source->horizon ||
+		else if (nearest == NULL || nearest->dist > so->source->horizon ||
 				 so->results.ntaken + nearest->nrejected >= so->source->target)
 			return FIND_NONE;
 		else if (!nearest->is_bound || allow_bound)
@@ -319,6 +339,7 @@ find_result(VectorScan *so, bool allow_bound)
 		if (scan_prechecks_pay(so) && (so->join.precheck = rows_next_precheck(so)) != NULL)
 			return FIND_PRECHECK;
 		rows_end_batch(so);
+		scan_review(so);
 	}
 	return FIND_NONE;
 }
@@ -527,9 +548,9 @@ search_ahead(VectorScan *so)
 
 	while (list_length(results->held) < so->order.limit && !scan_table_is_cheaper(so))
 	{
+		int nheld = list_length(results->held);
 		FindStatus status = find_result(so, true);
 		ScanResult *nearest = results_nearest(results);
-		int nheld = list_length(results->held);
 
 		CHECK_FOR_INTERRUPTS();
 		Assert(status != FIND_PRECHECK);
@@ -537,7 +558,7 @@ search_ahead(VectorScan *so)
 		{
 			found = scan_search(so);
 			/*
-			 * If scan_search() has restarted or changed its strategy, it has discarded the results
+			 * If the scan has restarted or changed its strategy, it has discarded the results
 			 * set aside in `held`. They will be counted when they are found again.
 			 */
 			so->counters.examined -= nheld - list_length(results->held);

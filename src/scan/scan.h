@@ -269,7 +269,10 @@ struct VectorScan
 	/* the search is over: all remaining rows are beyond the cutoff, or already in `output` */
 	bool is_stopped;
 	IncludedQuals *quals; /* conditions on included columns, or NULL */
-	/* collects the TIDs of the rows that pass the filter; NULL if that is impossible */
+	List *key_unions;     /* KeyUnions in the filter */
+	ScanKey keys; /* the conditions on key columns: those of `desc`, and one for each key union */
+	int nkeys;
+	/* collects the TIDs of the rows that pass the filter from other indexes; or NULL */
 	RowFilter *filter;
 	/* estimated rows in the index that match the conditions on key columns, if any; at least 1 */
 	double nrows;
@@ -380,6 +383,11 @@ extern double scan_prefilter_cost(const VectorScan *so);
  * such as a wider search; 0 if it only goes on returning rows.
  */
 extern void scan_ask_join(VectorScan *so, double next_step);
+/*
+ * Restarts a pre-filter with a smaller TID set, if so many of its rows fail the rest of the filter
+ * that this pays. No row may wait for rows_end_batch().
+ */
+extern void scan_review(VectorScan *so);
 /* Returns true if the joins drop enough rows to make prechecks worthwhile. */
 extern bool scan_prechecks_pay(const VectorScan *so);
 /*
@@ -423,11 +431,15 @@ extern double scan_first_selectivity(const VectorScan *so);
 extern double scan_inline_selectivity(const VectorScan *so);
 
 /*
- * Estimates the fraction of the rows found by the search that pass the filter and the joins, from
- * the rows seen so far and the planner's estimate. While few rows have passed, the fraction is
- * uncertain; `optimistic` then chooses a high estimate instead of the most likely one.
+ * Estimates the fraction of rows that pass, from those seen so far and an earlier estimate. While
+ * few rows have passed, the fraction is uncertain; `optimistic` then chooses a high estimate
+ * instead of the most likely one.
  */
+extern double scan_blend(double passed, double seen, double prior, bool optimistic);
+/* Estimates the fraction of the rows found by the search that pass the filter and the joins. */
 extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
+/* Returns the fraction of the index's rows that is expected to pass, whatever the query is. */
+extern double scan_planned_selectivity(const VectorScan *so);
 
 /* vectorless.c */
 

@@ -61,21 +61,42 @@ scan_next_step(const VectorScan *so, double passed, bool whole_limit)
 				return unit * digits[i] * STEP_RESERVE;
 }
 
+static double
+trusted(double selectivity)
+{
+	return selectivity < MIN_TRUSTED ? ASSUMED_SELECTIVITY : selectivity;
+}
+
 /*
- * Returns the fraction of the index's rows that are expected to pass the filter and the joins: the
- * planner's estimate, corrected by the size of the TID set if the scan has one.
+ * Corrects the planner's number of rows that pass by what the scan knows of its sources. The other
+ * conditions often have no statistics.
  */
 static double
-planned_selectivity(const VectorScan *so)
+correct_by_sources(const VectorScan *so, double passing)
+{
+	const TidSet *tid_set = so->results.tid_set;
+	double rows = tid_set != NULL ? Max(tid_set->nrows, 1) : so->filter->table_rows;
+	ListCell *cell;
+
+	if (so->results.tid_set_was_tested)
+		return rows * Min(passing / Max(so->nodes.node->plan->plan_rows, 1), 1);
+	foreach (cell, so->filter->unread)
+		rows *= ((const TidSource *) lfirst(cell))->fraction;
+	return Max(rows * trusted(Min(passing / so->filter->planned, 1)), 1);
+}
+
+double
+scan_planned_selectivity(const VectorScan *so)
 {
 	const PlanState *node = so->nodes.node;
+	bool has_sources = so->filter != NULL;
 	double passing;
 
-	if (so->join.has_tid_set || (so->results.tid_set != NULL && so->cutoff != NULL))
+	if (so->join.has_tid_set || (so->results.tid_set_was_tested && so->cutoff != NULL))
 		return Min(Max(so->results.tid_set->nrows, 1) / so->nrows, 1);
-	/* assume that all rows pass: "distance < 0.5" rejects none until it ends the scan */
+	/* count only the sources: "distance < 0.5" rejects no row until it ends the scan */
 	if (node == NULL || so->cutoff != NULL)
-		return 1;
+		return has_sources ? Min(correct_by_sources(so, INFINITY) / so->nrows, 1) : 1;
 	/* a generic plan knows far less about the keys' rows than the scan does */
 	if (so->state->params.nkeys > 0 && node->plan->qual == NIL && !so->nodes.may_drop &&
 		so->nodes.join == NULL)
@@ -85,9 +106,9 @@ planned_selectivity(const VectorScan *so)
 	if (so->nodes.join != NULL)
 		passing = Min(passing, so->nodes.join->selectivity * Max(scan_counted_rows(so), 1));
 	if (so->results.tid_set != NULL)
-		return Min(Min(passing / so->filter->expected, 1) * Max(so->results.tid_set->nrows, 1) /
-					   so->nrows,
-				   1);
+		return Min(correct_by_sources(so, passing) / so->nrows, 1);
+	if (has_sources)
+		passing = correct_by_sources(so, passing);
 	/*
 	 * `passing` is the planner's estimate, so divide by the row count of the last ANALYZE or VACUUM
 	 * instead of the present one: if that count is outdated, so is `passing`.
@@ -97,26 +118,28 @@ planned_selectivity(const VectorScan *so)
 	return Min(passing / so->nrows, 1);
 }
 
-static double
-trusted(double selectivity)
-{
-	return selectivity < MIN_TRUSTED ? ASSUMED_SELECTIVITY : selectivity;
-}
-
 double
 scan_first_selectivity(const VectorScan *so)
 {
-	return trusted(planned_selectivity(so));
+	return trusted(scan_planned_selectivity(so));
 }
 
 double
 scan_inline_selectivity(const VectorScan *so)
 {
 	if (so->quals != NULL)
-		return planned_selectivity(so);
+		return scan_planned_selectivity(so);
 	if (so->results.tid_set != NULL && so->search->filters_inline)
 		return Min(Max(so->results.tid_set->nrows, 1) / so->nrows, 1);
 	return 1;
+}
+
+double
+scan_blend(double passed, double seen, double prior, bool optimistic)
+{
+	double weight = optimistic ? OPTIMISM / trusted(prior) : Min(1 / prior, MAX_ESTIMATE_WEIGHT);
+
+	return (passed + (optimistic ? OPTIMISM : prior * weight)) / (seen + weight);
 }
 
 double
@@ -124,15 +147,12 @@ scan_observed_selectivity(const VectorScan *so, bool optimistic)
 {
 	double seen = (double) (so->counters.examined - so->results.ndropped_before_inline);
 	double passed = (double) (so->counters.examined - so->results.ndropped);
-	double prior = Min(planned_selectivity(so) / scan_inline_selectivity(so), 1);
-	double weight = so->results.tid_set != NULL ? 1 / prior : Min(1 / prior, MAX_ESTIMATE_WEIGHT);
+	double prior = Min(scan_planned_selectivity(so) / scan_inline_selectivity(so), 1);
 
-	if (optimistic)
-	{
-		prior = trusted(prior);
-		weight = OPTIMISM / prior;
-	}
-	return (passed + prior * weight) / (seen + weight);
+	/* the size of a TID set is no guess, so it has its full weight */
+	if (so->results.tid_set != NULL && !optimistic)
+		return (passed + 1) / (seen + 1 / prior);
+	return scan_blend(passed, seen, prior, optimistic);
 }
 
 SearchAim

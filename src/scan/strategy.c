@@ -16,23 +16,13 @@
 #include "scan/table_rows.h"
 
 /*
- * Maximum size of a TID set, as a fraction of the index's rows, that is collected before the first
- * search. It is below one third, the planner's guess for an inequality without statistics.
- */
-#define MAX_PLANNED_TID_SET 0.3
-/*
- * Slack for wrong estimates. The btree for a WHERE condition is read up to this multiple of the
- * expected or useful number of TIDs. The approximate search is abandoned when it has cost this
- * multiple of computing the distances of all matching rows.
+ * Slack for wrong estimates. A btree is read up to this multiple of its expected cost. The
+ * approximate search is abandoned when it has cost this multiple of computing the distances of all
+ * matching rows.
  */
 #define TOLERANCE 2
-/*
- * Limits for narrow_tid_set(), as multiples of the LIMIT: the minimum size of a TID set whose rows
- * are all tested against the rest of the filter, and the maximum number that may pass. If more
- * pass, the scan soon finds enough of them by testing the nearest rows.
- */
-#define MIN_ROWS_TO_NARROW 100
-#define MAX_NARROWED_ROWS 20
+/* A pre-filter reviews its TID set whenever its failed tests have grown by this factor. */
+#define REVIEW_GROWTH 1.25
 /*
  * Selectivity below which rows are prechecked. A row that passes is fetched and joined twice, so
  * this pays only if most rows fail.
@@ -42,6 +32,7 @@
 /* Expected costs (strategy.h) of continuing the search. */
 typedef struct SearchCost
 {
+	double wanted; /* number of rows that have to pass */
 	double search;
 	/* cost of fetching rows that then fail WHERE; saved if the TIDs that pass are known */
 	double tests;
@@ -81,6 +72,7 @@ cost_to_search(const VectorScan *so, double selectivity)
 	if (so->state->params.nkeys > 0)
 		failing = Min(failing, Max(so->nrows - (double) so->counters.examined, 0));
 	return (SearchCost){
+		wanted,
 		so->search->first_cost(so, wanted, selectivity * scan_inline_selectivity(so)) +
 			wanted * so->search->row_cost,
 		failing * (cost_of_test(so) + so->search->row_cost)};
@@ -143,46 +135,6 @@ scan_prefilter_cost(const VectorScan *so)
 }
 
 /*
- * Returns the largest number of TIDs of matching rows that is worth collecting at `row_cost` each.
- * With them, the scan can skip all other rows without fetching them, which saves cost.tests, or
- * compute the distances of just these rows, which also saves cost.search.
- */
-static double
-largest_useful_tid_set(const VectorScan *so, SearchCost cost, double row_cost)
-{
-	return Max(cost.tests / row_cost,
-			   (cost.search + cost.tests) / (row_cost + so->methods->cost_of_all(so, 1)));
-}
-
-/*
- * Returns the total number of TIDs that should have been collected from the filter's btree before
- * the next search step. If too many rows seem to match for collecting to pay, still returns a small
- * number, in case the estimate is wrong and the btree scan ends early.
- */
-static double
-btree_rows_to_read(const VectorScan *so)
-{
-	double selectivity = scan_observed_selectivity(so, false);
-	double useful = largest_useful_tid_set(so, cost_to_search(so, selectivity), COST_OF_BTREE_ROW);
-	double expected = so->source == NULL ? so->filter->expected : selectivity * so->nrows;
-	SearchCost unfiltered = cost_to_search(so, 1);
-	double tests = (double) so->results.ndropped * COST_OF_TESTED_ROW;
-	double least = MIN_TID_SET_SHARE * (unfiltered.search + tests) / COST_OF_BTREE_ROW;
-
-	if (so->source == NULL)
-		useful = Min(useful, MAX_PLANNED_TID_SET * so->nrows);
-	if (Max(expected, so->filter->rows->nrows) > useful)
-		return least;
-	/*
-	 * Before the first search, the number of matching TIDs is only the planner's guess. So limit
-	 * the time spent in the btree by the cost of an unfiltered search.
-	 */
-	if (so->source == NULL)
-		useful = Min(expected, unfiltered.search / COST_OF_BTREE_ROW);
-	return Max(least, TOLERANCE * useful);
-}
-
-/*
  * Returns true if the search of a graph has cost as much as a full index scan. A hard query may
  * reach that in its first step. It then still gets a second one, if that is much cheaper.
  */
@@ -197,86 +149,126 @@ full_scan_is_due(const VectorScan *so)
 				full_scan);
 }
 
-/* Returns the cost of collecting a TID set of `rows` rows by a bitmap scan or a sequential scan. */
+/* Returns the fraction of the TID set's rows near the query that pass the rest of the filter. */
 static double
-cost_of_whole_tid_set(const VectorScan *so, double rows)
+passing_in_tid_set(const VectorScan *so, bool optimistic)
 {
-	const RowFilter *filter = so->filter;
+	double planned = scan_planned_selectivity(so) * so->nrows / Max(so->results.tid_set->nrows, 1);
 
-	if (filter->origin == TIDS_FROM_TABLE)
-		return filter->collect_cost +
-			   rows_collect_cost(so) * Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows);
-	if (filter->origin == TIDS_FROM_RANGES)
-		return COST_OF_BITMAP_PAGE * so->desc->heapRelation->rd_rel->relpages * rows / so->nrows;
-	return Max(rows * COST_OF_BITMAP_ROW, filter->collect_cost * Min(rows / filter->expected, 1));
+	return scan_blend(so->results.tests.nrows - so->results.tests.nfailed, so->results.tests.nrows,
+					  Min(planned, 1), optimistic);
+}
+
+/* Returns the cost of the nearest rows of a TID set that fail, if the fraction `passing` passes. */
+static double
+cost_of_failures(const VectorScan *so, SearchCost cost, double rows, double passing)
+{
+	return Min(cost.wanted / Min(passing, 1) - cost.wanted, rows) *
+		   (cost_of_test(so) + so->search->row_cost);
 }
 
 /*
- * Returns the cost of the tests that a bitmap is expected to save if it is read before the first
- * search. Returns 0 for a cheap filter, because the search is then a cheap way to check the
- * planner's estimate. The bitmap of a BRIN index is usually cheaper still, because it has no rows.
+ * Returns what a TID set of `rows` rows would save, if the fraction `passing` of them passes. A
+ * forecast may be far too low, so the scan is expected to go on for as long as it has run.
  */
 static double
-cost_of_planned_tests(const VectorScan *so)
+gain_of_tid_set(const VectorScan *so, double rows, double passing, bool optimistic)
 {
-	if (so->filter->origin == TIDS_FROM_TABLE ||
-		(so->filter->origin != TIDS_FROM_RANGES && rows_filter_cost(so) <= MAX_CHEAP_FILTER_COST))
-		return 0;
-	return cost_to_search(so, Min(so->filter->expected / so->nrows, 1)).tests;
-}
-
-/*
- * Returns the gain, which may be negative, of collecting the TIDs of all rows that pass the filter
- * by a bitmap scan or a sequential scan. Unlike a btree scan, these cannot stop halfway if there
- * are too many. Sets *collect to the cost of collecting them.
- */
-static double
-gain_of_whole_tid_set(const VectorScan *so, double *collect)
-{
-	bool by_table = so->filter->origin == TIDS_FROM_TABLE;
-	/* before the first search no row has been tested, so assume the worst case: all rows pass */
-	double selectivity = so->source == NULL ? 1 : scan_observed_selectivity(so, by_table);
-	double rows = selectivity * so->nrows;
-	SearchCost cost = cost_to_search(so, selectivity);
+	const TidSet *present = so->results.tid_set;
+	SearchCost cost = cost_to_search(so, scan_observed_selectivity(so, optimistic));
 	double prefilter = so->methods->cost_of_all(so, rows);
+	double past = cost_so_far(so);
+	double rest = cost.search + cost.tests;
 
-	*collect = cost_of_whole_tid_set(so, rows);
+	if (present != NULL)
+	{
+		past = so->results.tests.nfailed * cost_of_test(so);
+		rest =
+			(so->source == &so->exact ? 0 : Min(cost.search, scan_prefilter_cost(so))) +
+			cost_of_failures(so, cost, (double) present->nrows, passing_in_tid_set(so, optimistic));
+	}
 	/*
-	 * Do not read the table if at least half of the rejected rows were rejected above the scan, as
-	 * by joins. The TID set would reflect only the scan's filter, and still contain them.
+	 * If a condition such as "distance < 0.5" may end the search at any time, there is no forecast.
+	 * But if several steps have not reached it, use the last chance before a full index scan.
 	 */
-	if (by_table && 2 * so->results.nfailed <= so->results.ndropped)
+	if (so->source != NULL && scan_may_end_soon(so) &&
+		!(so->counters.rounds > 1 && full_scan_is_due(so)))
+		return past - prefilter;
+	return Max(rest, past) - (so->source == &so->exact ? prefilter : Min(prefilter, cost.search)) -
+		   cost_of_failures(so, cost, rows, passing);
+}
+
+/* Returns the fraction of the table that a source is expected to find. */
+static double
+fraction_of(const VectorScan *so, const TidSource *source)
+{
+	double fraction = source->fraction;
+
+	/* without a sample, the rows near the query have to correct the planner */
+	if (!source->is_sampled && so->source == so->search)
+		fraction *= scan_observed_selectivity(so, false) * scan_inline_selectivity(so) /
+					scan_planned_selectivity(so);
+	return Min(Max(fraction, source->rows->nrows / so->filter->table_rows), 1);
+}
+
+/* Returns the cost of reading a source to its end. */
+static double
+cost_of_source(const VectorScan *so, const TidSource *source)
+{
+	const FormData_pg_class *table = so->desc->heapRelation->rd_rel;
+	double read = (double) source->rows->nrows;
+	double fraction = fraction_of(so, source);
+
+	if (source->origin == TIDS_FROM_BTREE)
+		return COST_OF_KEY + (fraction * so->filter->table_rows - read) *
+								 (read > 0 ? source->cost / read : COST_OF_BTREE_ROW);
+	/* a bitmap cannot stop halfway, so assume the worst until some rows have been tested */
+	if (!source->is_sampled && so->source == NULL)
+		fraction = 1;
+	if (source->origin == TIDS_FROM_RANGES)
+		return COST_OF_BITMAP_PAGE * table->relpages * fraction;
+	return Max(fraction * so->filter->table_rows *
+				   (source->origin == TIDS_FROM_GIN ? COST_OF_GIN_ROW : COST_OF_BITMAP_ROW),
+			   source->cost * Min(fraction / source->planned, 1));
+}
+
+/* Returns what reading a source would save. The first one counts on others that are cheap. */
+static double
+gain_of_source(const VectorScan *so, const TidSource *source)
+{
+	const TidSet *present = so->results.tid_set;
+	double rows = present != NULL ? (double) present->nrows : so->filter->table_rows;
+	double passing = scan_planned_selectivity(so) * so->nrows / Max(rows, 1);
+	SearchCost cost = cost_to_search(so, scan_observed_selectivity(so, false));
+	double fraction = 1;
+	ListCell *cell;
+
+	if (source->origin == TIDS_FROM_KEYS && so->source == NULL)
 		return 0;
-	if (so->source == NULL)
-		return so->filter->count_keys != NULL ? 0
-											  : cost.search + cost_of_planned_tests(so) - *collect;
-	/*
-	 * If a condition such as "distance < 0.5" may end the search at any time, compare with what the
-	 * search has cost so far, not with a forecast. But if several steps have not reached it, use
-	 * the last chance before a full index scan.
-	 */
-	if (scan_may_end_soon(so) && !(so->counters.rounds > 1 && full_scan_is_due(so)))
-		return cost_so_far(so) - (*collect + prefilter);
-	return Max(cost.search + cost.tests, cost_so_far(so)) -
-		   (*collect + Min(prefilter, cost.search));
+	foreach (cell, so->filter->unread)
+		if (lfirst(cell) == source ||
+			(present == NULL && cost_of_source(so, lfirst(cell)) < cost.search + cost.tests))
+			fraction *= fraction_of(so, lfirst(cell));
+	/* a set that is no cheaper to order than all rows only saves tests */
+	if (present == NULL &&
+		so->methods->cost_of_all(so, rows * fraction) >= so->methods->cost_of_all(so, rows))
+		return Max(cost.tests, cost_so_far(so)) * (1 - fraction);
+	return gain_of_tid_set(so, rows * fraction, passing / fraction, false);
 }
 
 /*
  * Returns true if it pays to look up the keys of an access list. `gain` is a forecast, which may be
  * far too high, so the keys may cost only as much as the search until now, or as reading the table
- * if that is due. If they cost more than the table, the scan goes on as a plain index scan.
+ * if that is due.
  */
 static bool
 keys_pay(VectorScan *so, double gain)
 {
 	double table = so->desc->heapRelation->rd_rel->relpages * COST_OF_TABLE_PAGE +
-				   so->nrows * Max(rows_collect_cost(so), COST_OF_PLAN_ROW);
+				   so->nrows * Max(rows_filter_cost(so), COST_OF_PLAN_ROW);
 	double most = gain > table ? table : Min(gain, cost_so_far(so));
-	double keys = COST_OF_KEY * so->filter->count_keys(so->filter, most / COST_OF_KEY);
 
-	if (keys > table && so->filter->origin != TIDS_FROM_BTREE)
-		so->filter = rows_create_filter(so);
-	return keys <= most;
+	return COST_OF_KEY * so->filter->count_keys(so->filter, most / COST_OF_KEY) <= most;
 }
 
 /*
@@ -291,20 +283,26 @@ discard_found(VectorScan *so)
 }
 
 /*
- * Makes the scan skip all rows outside `tid_set` from now on. Restarts so->source if that reads the
- * TID set itself: a search that skips such rows before they become candidates, or the enumeration
- * of rows for a NULL or zero query vector.
+ * Makes the scan skip all rows outside `tid_set` from now on. Restarts so->source, unless that is a
+ * search which does not read the TID set itself.
  */
 static void
 use_tid_set(VectorScan *so, const TidSet *tid_set)
 {
+	TableTests *tests = &so->results.tests;
+	double nrows = (double) tid_set->nrows;
+	/* assume that the rows that have failed are spread evenly */
+	double nfailed =
+		floor(tests->nfailed * Min(nrows / (tests->among > 0 ? tests->among : so->nrows), 1));
+
+	*tests = (TableTests){tests->nrows - tests->nfailed + nfailed, nfailed, Max(nrows, 1)};
 	so->results.tid_set = tid_set;
-	if (so->source == &so->unordered || (so->source == so->search && so->search->filters_inline))
-	{
-		discard_found(so);
+	if (so->source == NULL || (so->source == so->search && !so->search->filters_inline))
+		return;
+	discard_found(so);
+	if (so->source != &so->exact)
 		so->results.ndropped_before_inline = so->results.ndropped;
-		so->source->started = so->source->ended = false;
-	}
+	so->source->started = so->source->ended = false;
 }
 
 void
@@ -339,37 +337,74 @@ scan_prechecks_pay(const VectorScan *so)
 		   scan_observed_selectivity(so, false) < MAX_PRECHECK_SELECTIVITY;
 }
 
-/*
- * Collects TIDs of the rows that pass the filter, as far as that is expected to pay. Sets
- * so->results.tid_set once all have been collected.
- */
+/* Reads a source, a btree only up to a total cost of `budget`. Uses its TIDs if it has ended. */
 static void
-collect_tid_set(VectorScan *so)
+read_source(VectorScan *so, TidSource *source, double budget)
 {
-	RowFilter *filter = so->filter;
-	double gain = 0;
-	double cost = 0;
-
-	if (!filter->is_complete && filter->origin == TIDS_FROM_BTREE)
-		filter->collect(filter, so->desc, btree_rows_to_read(so));
-	if (!filter->is_complete && (filter->origin != TIDS_FROM_BTREE || filter->count_keys != NULL))
-		gain = gain_of_whole_tid_set(so, &cost);
-	if (gain > 0 && (filter->count_keys == NULL || keys_pay(so, gain)))
-	{
-		/* the join node may collect its TID set more cheaply than the filter */
-		if (so->nodes.join != NULL)
-			scan_ask_join(so, cost);
-		if (so->join.has_tid_set)
-			return;
-		filter->collect(filter, so->desc, INFINITY);
-	}
-	else if (so->filter != filter && so->filter != NULL)
-		collect_tid_set(so);
-	if (!filter->is_complete)
+	so->filter->collect(so->filter, source, budget);
+	if (list_member_ptr(so->filter->unread, source))
 		return;
-	so->counters.by_table = filter->origin == TIDS_FROM_TABLE;
-	so->counters.by_bitmap = !so->counters.by_table;
-	use_tid_set(so, filter->rows);
+	so->counters.by_bitmap = true;
+	use_tid_set(so, so->filter->rows);
+}
+
+/* Returns what a scan may spend on each source, whatever its estimate is. */
+static double
+share_of_source(const VectorScan *so)
+{
+	return MIN_TID_SET_SHARE *
+		   fmin(cost_to_search(so, 1).search + so->results.ndropped * COST_OF_TESTED_ROW,
+				scan_prefilter_cost(so));
+}
+
+/* Samples the unread sources, or those whose rows have refuted the planner. Returns true if any. */
+static bool
+sample_sources(VectorScan *so, bool only_refuted)
+{
+	bool any = false;
+	ListCell *cell;
+
+	foreach (cell, so->query.given ? so->filter->unread : NIL)
+	{
+		TidSource *source = lfirst(cell);
+
+		if (!only_refuted || source->fraction > source->planned)
+			any |= rows_sample(so, source, share_of_source(so));
+	}
+	return any;
+}
+
+/* Reads the source that pays most. Returns false if none does. */
+static bool
+read_best_source(VectorScan *so)
+{
+	TidSource *best = NULL;
+	double best_gain = 0;
+	double best_cost = 0;
+	ListCell *cell;
+
+	foreach (cell, so->filter->unread)
+	{
+		TidSource *source = lfirst(cell);
+		double cost = cost_of_source(so, source);
+		double gain = gain_of_source(so, source) - cost;
+
+		if (gain > best_gain && (source->origin != TIDS_FROM_KEYS || keys_pay(so, gain)))
+		{
+			best = source;
+			best_gain = gain;
+			best_cost = cost;
+		}
+	}
+	if (best == NULL)
+		return false;
+	/* the join node may collect its TID set more cheaply */
+	if (so->nodes.join != NULL && best->origin != TIDS_FROM_BTREE)
+		scan_ask_join(so, best_cost);
+	if (!so->join.has_tid_set)
+		read_source(so, best,
+					best->cost + Min(TOLERANCE * (best->cost + best_cost), best_cost + best_gain));
+	return true;
 }
 
 /*
@@ -387,57 +422,55 @@ prefilter_is_cheaper(const VectorScan *so)
 	if (isinf(prefilter))
 		return false;
 	search = cost_to_search(so, scan_observed_selectivity(so, false)).search;
-	if (so->filter != NULL && so->filter->origin == TIDS_FROM_TABLE && so->filter->is_complete)
-		search += cost_so_far(so) + cost_of_whole_tid_set(so, 0);
+	if (so->counters.by_table)
+		search += cost_so_far(so) + so->desc->heapRelation->rd_rel->relpages * COST_OF_TABLE_PAGE +
+				  so->nrows * COST_OF_TABLE_ROW;
 	return so->search->ended || TOLERANCE * prefilter < spent || prefilter < search;
 }
 
-/* Returns true if it pays to test all rows of the TID set, which are on this many table pages. */
+/* Returns true if it pays to test all rows of the TID set, or else of the table. */
 static bool
-testing_all_pays(const VectorScan *so, double pages)
+testing_all_pays(const VectorScan *so)
 {
-	SearchCost cost = cost_to_search(so, scan_observed_selectivity(so, false));
-	double tests =
-		pages * COST_OF_TABLE_PAGE + (double) so->results.tid_set->nrows * rows_filter_cost(so);
+	const TidSet *tid_set = so->results.tid_set;
+	bool is_lossy = tid_set != NULL && tid_set->nlossy > 0;
+	double passing;
 
-	return prefilter_is_cheaper(so) || tests <= cost_so_far(so) + cost.search + cost.tests;
+	if (so->results.tid_set_was_tested || so->table_pages.rel == NULL ||
+		(tid_set != NULL && !so->query.given))
+		return false;
+	/* a lossy page has all offsets that it could have */
+	if (is_lossy && prefilter_is_cheaper(so))
+		return true;
+	if (!rows_have_conditions(so) || !(is_lossy || rows_test_whole_filter(so)))
+		return false;
+	/* wait for rows that fail in the table: its TID set would keep those that joins reject */
+	if (tid_set == NULL &&
+		(2 * so->results.nfailed <= so->results.ndropped || so->nodes.score != NULL))
+		return false;
+	passing = tid_set != NULL ? passing_in_tid_set(so, true) * (double) tid_set->nrows
+							  : scan_observed_selectivity(so, true) * so->nrows;
+	return gain_of_tid_set(so, passing, 1, true) > rows_collect_cost(so) &&
+		   (tid_set != NULL || rows_may_read_table(so));
 }
 
 /*
- * A lossy TID set has all rows of some pages, and all offsets that they could have. If it pays,
- * reads these pages as the exact plan would, and replaces the set by the rows that pass.
+ * Gets the TID set of the whole filter from the table, if that pays. Its rows are tested in
+ * physical order, whereas each of the nearest rows is on another page.
  */
 static void
-resolve_lossy_pages(VectorScan *so)
+test_all_rows(VectorScan *so)
 {
-	if (so->table_pages.rel == NULL || !testing_all_pays(so, (double) so->results.tid_set->nlossy))
+	if (!testing_all_pays(so))
 		return;
+	/* the join node may collect its TID set more cheaply */
+	if (so->nodes.join != NULL && so->source != &so->exact)
+		scan_ask_join(so, rows_collect_cost(so));
+	if (so->join.has_tid_set)
+		return;
+	so->counters.by_table = so->results.tid_set == NULL;
+	use_tid_set(so, rows_collect(so));
 	so->results.tid_set_was_tested = true;
-	use_tid_set(so, rows_test_pages(so));
-}
-
-/*
- * The TID set may reflect only those conditions that have an index. If it pays, tests all its rows
- * against the rest of the filter, in physical order. If few pass, these become the new TID set.
- * Otherwise the scan would test nearly all rows in order of distance, each on another page.
- */
-static void
-narrow_tid_set(VectorScan *so)
-{
-	double rows = (double) so->results.tid_set->nrows;
-	double wanted = Max(so->order.limit, EXPECTED_LIMIT);
-	double pages = Min(rows, so->desc->heapRelation->rd_rel->relpages);
-	TidSet *passing;
-
-	if (so->filter->origin == TIDS_FROM_TABLE || so->nodes.node->qual == NULL ||
-		!rows_test_whole_filter(so) || scan_may_end_soon(so) || rows < MIN_ROWS_TO_NARROW * wanted)
-		return;
-	if (!testing_all_pays(so, pages))
-		return;
-	so->results.tid_set_was_tested = true;
-	passing = rows_narrow_tid_set(so, MAX_NARROWED_ROWS * wanted);
-	if (passing != NULL)
-		so->results.tid_set = passing;
 }
 
 bool
@@ -456,6 +489,35 @@ scan_table_is_cheaper(const VectorScan *so)
 				   Max(table->reltuples, so->nrows) * cost_of_table_vector(so);
 }
 
+/* Reads the filter's sources, as far as that is expected to pay. This may restart the search. */
+static void
+read_sources(VectorScan *so)
+{
+	ListCell *cell;
+
+	if (so->filter == NULL || so->results.tid_set_was_tested)
+		return;
+	/* a rescan finds the TID set of the last one */
+	if (so->results.tid_set == NULL && so->filter->rows != NULL)
+	{
+		so->counters.by_bitmap = true;
+		use_tid_set(so, so->filter->rows);
+	}
+	/* this completes the btrees that have few rows */
+	foreach (cell, list_copy(so->filter->unread))
+	{
+		TidSource *source = lfirst(cell);
+
+		if (source->origin == TIDS_FROM_BTREE && !source->is_sampled &&
+			(so->results.tid_set == NULL || share_of_source(so) > COST_OF_KEY))
+			read_source(so, source, share_of_source(so));
+	}
+	/* no source is given up on the planner's word alone */
+	while (so->filter->unread != NIL && !so->results.tid_set_was_tested &&
+		   (sample_sources(so, true) || read_best_source(so) || sample_sources(so, false)))
+		CHECK_FOR_INTERRUPTS();
+}
+
 /*
  * Tries to get a TID set, or a smaller one, as far as that is expected to pay: from the filter,
  * from the joins, and by testing the rows of the set. This may restart the search.
@@ -463,8 +525,7 @@ scan_table_is_cheaper(const VectorScan *so)
 static void
 improve_tid_set(VectorScan *so)
 {
-	if (so->filter != NULL && so->results.tid_set == NULL)
-		collect_tid_set(so);
+	read_sources(so);
 	if (so->nodes.join != NULL)
 	{
 		SearchCost step = cost_to_search(so, scan_observed_selectivity(so, true));
@@ -472,12 +533,20 @@ improve_tid_set(VectorScan *so)
 		/* only half of the tests, because the LIMIT may be met before all rows are tested */
 		scan_ask_join(so, Min(step.search + step.tests / 2, scan_prefilter_cost(so)));
 	}
-	if (!so->query.given || so->results.tid_set == NULL || so->results.tid_set_was_tested)
+	test_all_rows(so);
+}
+
+void
+scan_review(VectorScan *so)
+{
+	TableTests *tests = &so->results.tests;
+
+	if (tests->nfailed < tests->next_review + RERANK_BATCH || so->source != &so->exact ||
+		!so->query.given || so->results.tid_set == NULL)
 		return;
-	if (so->results.tid_set->nlossy > 0)
-		resolve_lossy_pages(so);
-	else
-		narrow_tid_set(so);
+	tests->next_review = tests->nfailed * REVIEW_GROWTH;
+	read_sources(so);
+	test_all_rows(so);
 }
 
 /*

@@ -17,10 +17,12 @@
 #define COST_OF_EXACT_DISTANCE 3.0
 /*
  * Costs of adding a row to the TID set (the rows that pass the filter): directly from a btree, and
- * by way of a bitmap index scan.
+ * by way of a bitmap, of other indexes or of GIN. An entry of a btree has all rows with its key.
  */
-#define COST_OF_BTREE_ROW 0.1
+#define COST_OF_BTREE_ROW 0.07
+#define COST_OF_BTREE_ENTRY 0.3
 #define COST_OF_BITMAP_ROW 0.7
+#define COST_OF_GIN_ROW 2.0
 /* Cost of adding a whole page to the TID set, by way of the bitmap of a BRIN index. */
 #define COST_OF_BITMAP_PAGE 0.3
 /* Cost of evaluating the query's filter on a heap row whose page was prefetched. */

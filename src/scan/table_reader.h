@@ -22,10 +22,11 @@ struct TableReader
 	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
 	/* next TID of so->results.tid_set to return, if a NULL or zero query vector allows any order */
 	TidCursor unordered;
-	double ntests; /* evaluations of the filter */
-	/* cached results of filter_cost_of_row(); 0 until they are needed */
+	double ntests;          /* evaluations of the filter */
+	List *index_conditions; /* the ExprState of an Index Cond, if there is one */
+	/* cached result of filter_cost_of_row(), or 0, and the number of open conditions in it */
 	double test_cost;
-	double test_cost_with_recheck;
+	int ncosted;
 	/* cost of the filter's buffer reads, except in its first evaluation, which may fill caches */
 	double buffer_cost;
 	/*

@@ -16,12 +16,6 @@
 
 /* Maximum number of vectors that are read from the TOAST table together. */
 #define TOAST_BATCH 32
-/*
- * rows_narrow_tid_set() gives up if it expects more than `most` rows to pass the filter: if, after
- * testing the fraction f of its rows, more than (f + EARLY_FRACTION) * most have passed. The slack
- * allows for passing rows that are clustered at the start of the table.
- */
-#define EARLY_FRACTION 0.2
 
 /*
  * A scan with a cutoff has to end even if no row passes the filter, so rows get their distances
@@ -234,25 +228,6 @@ rows_rerank_bounds(VectorScan *so)
 		rows_rerank_element(so, bounds[i].element, results_rows_of(&bounds[i]));
 }
 
-/*
- * Reads the next TIDs of a TID set, at most RERANK_BATCH, and prefetches their rows. Returns their
- * number.
- */
-static int
-prefetch_from_tid_set(VectorScan *so, const TidSet *rows, TidCursor *cursor, ItemPointerData *tids)
-{
-	int n = tidset_read(rows, cursor, tids, RERANK_BATCH);
-
-	for (int i = 0; i < n; i++)
-	{
-		tidset_read_ahead(rows, cursor, &so->table_pages, &tids[i]);
-		internals_prefetch_line_pointer(so, &tids[i]);
-	}
-	for (int i = 0; i < n; i++)
-		internals_prefetch_tuple(so, &tids[i]);
-	return n;
-}
-
 void
 rows_rerank_tid_set(VectorScan *so, const TidSet *rows)
 {
@@ -260,33 +235,19 @@ rows_rerank_tid_set(VectorScan *so, const TidSet *rows)
 	ItemPointerData tids[RERANK_BATCH];
 	int n;
 
-	while ((n = prefetch_from_tid_set(so, rows, &cursor, tids)) > 0)
+	while ((n = tidset_read(rows, &cursor, tids, RERANK_BATCH)) > 0)
+	{
+		for (int i = 0; i < n; i++)
+		{
+			tidset_read_ahead(rows, &cursor, &so->table_pages, &tids[i]);
+			internals_prefetch_line_pointer(so, &tids[i]);
+		}
+		for (int i = 0; i < n; i++)
+			internals_prefetch_tuple(so, &tids[i]);
 		for (int i = 0; i < n; i++)
 			rerank_row(so, FROM_TID_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tids[i]);
-	rows_end_batch(so);
-}
-
-TidSet *
-rows_narrow_tid_set(VectorScan *so, double most)
-{
-	const TidSet *tid_set = so->results.tid_set;
-	TidSet *passing = tidset_create(so->scan_cxt);
-	TidCursor cursor = {0};
-	ItemPointerData tids[RERANK_BATCH];
-	double ntested = 0;
-
-	for (int n; (n = prefetch_from_tid_set(so, tid_set, &cursor, tids)) > 0; ntested += n)
-	{
-		if (passing->nrows > most * (EARLY_FRACTION + ntested / tid_set->nrows))
-			return NULL;
-		for (int i = 0; i < n; i++)
-			if (rows_fetch(so, (RowPlace){NODE_NONE}, &tids[i]) &&
-				rows_examine(so, FROM_TID_SET, NULL) == ROW_PASSES)
-				tidset_add(passing, &tids[i]);
-		ExecClearTuple(so->table->slot);
-		so->counters.table_rows += n;
 	}
-	return passing;
+	rows_end_batch(so);
 }
 
 bool

@@ -21,6 +21,7 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
+#include "port/pg_bitutils.h"
 #include "query/expression.h"
 #include "query/left_out.h"
 #include "scan/executor_internals.h"
@@ -35,6 +36,11 @@
  * higher, because they assume reads from disk; the scan counts their buffers instead.
  */
 #define MAX_FILTER_OPERATORS 100
+/* A sample ends after this number of rows, or when SAMPLE_PASSING of them have passed. */
+#define SAMPLE_ROWS 128
+#define SAMPLE_PASSING 12
+/* Cost of fetching a row of the sample, which is usually in the CPU's cache. */
+#define COST_OF_SAMPLED_ROW 2.0
 
 void
 rows_open(VectorScan *so)
@@ -46,6 +52,10 @@ rows_open(VectorScan *so)
 	so->table->tests_filter =
 		so->nodes.node != NULL && !(so->nodes.marks & LEFT_OUT_VOLATILE_FILTER);
 	so->table->filter = so->nodes.node != NULL ? so->nodes.node->qual : NULL;
+	if (so->nodes.node != NULL && IsA(so->nodes.node, IndexScanState) &&
+		((IndexScanState *) so->nodes.node)->indexqualorig != NULL)
+		so->table->index_conditions =
+			list_make1(((IndexScanState *) so->nodes.node)->indexqualorig);
 	page_reader_init_table(&so->table_pages, heap, &so->state->heap_cache, so->state->cxt);
 }
 
@@ -232,41 +242,43 @@ filter_cost_of_row(List *conditions)
 }
 
 /*
- * Returns the plan node's Index Cond or Recheck Cond if it has to be evaluated for a row. Returns
- * NULL if the way in which the row was found (`origin`) shows that it passes.
+ * Returns the ExprStates of the plan node's Index Cond or Recheck Cond, except those that a row is
+ * known to pass by the way in which it was found (`origin`).
  */
-static ExprState *
+static const List *
 open_conditions(const VectorScan *so, RowOrigin origin)
 {
-	const PlanState *node = so->nodes.node;
-	const TidSet *tid_set = so->results.tid_set;
+	const TidSet *tid_set = origin != FROM_TABLE ? so->results.tid_set : NULL;
 
-	if (node == NULL || (origin == FROM_TID_SET && !tid_set->recheck))
-		return NULL;
-	if (!IsA(node, IndexScanState) && so->filter == NULL)
-		return NULL;
-	if (!IsA(node, IndexScanState))
-		return origin == FROM_INDEX && tid_set != NULL && !tid_set->recheck
-				   ? NULL
-				   : so->filter->conditions;
-	return origin == FROM_INDEX && !so->rechecks_keys
-			   ? NULL
-			   : ((const IndexScanState *) node)->indexqualorig;
+	if (so->nodes.node == NULL || (origin == FROM_TID_SET && !tid_set->recheck))
+		return NIL;
+	if (IsA(so->nodes.node, IndexScanState))
+		return origin == FROM_INDEX && !so->rechecks_keys ? NIL : so->table->index_conditions;
+	if (so->filter == NULL || (tid_set != NULL && !tid_set->recheck))
+		return NIL;
+	return tid_set != NULL && tid_set == so->filter->rows ? so->filter->unproven
+														  : so->filter->conditions;
 }
 
 double
 rows_filter_cost(const VectorScan *so)
 {
 	TableReader *table = so->table;
-	const ExprState *recheck = open_conditions(so, FROM_INDEX);
-	double *cached = recheck != NULL ? &table->test_cost_with_recheck : &table->test_cost;
+	const List *open = open_conditions(so, FROM_INDEX);
 
 	if (so->nodes.node == NULL)
 		return COST_OF_TABLE_ROW;
-	if (*cached == 0)
-		*cached = filter_cost_of_row(list_concat_copy(
-			recheck != NULL ? (List *) recheck->expr : NIL, so->nodes.node->plan->qual));
-	return *cached + table->buffer_cost / Max(table->ntests, 1);
+	if (table->test_cost == 0 || table->ncosted != list_length(open))
+	{
+		List *all = list_copy(so->nodes.node->plan->qual);
+		ListCell *cell;
+
+		foreach (cell, open)
+			all = list_concat(all, (List *) lfirst_node(ExprState, cell)->expr);
+		table->test_cost = filter_cost_of_row(all);
+		table->ncosted = list_length(open);
+	}
+	return table->test_cost + table->buffer_cost / Max(table->ntests, 1);
 }
 
 RowVerdict
@@ -274,6 +286,7 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 {
 	TableReader *table = so->table;
 	bool needs_protection;
+	ListCell *cell;
 
 	/* user code must not see invisible rows, or run under a page lock (README, invariant 3) */
 	Assert(!TTS_EMPTY(table->slot) && !page_lock_is_held());
@@ -285,10 +298,14 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 	Assert(table->tests_filter || !needs_protection);
 	if (origin != FROM_INDEX && !predicate_accepts(so))
 		return ROW_FAILS_PREDICATE;
-	if (!node_accepts(so, open_conditions(so, origin)))
-		return ROW_FAILS_CONDITIONS;
+	so->results.tests.nrows += origin == FROM_INDEX;
+	so->results.tests.nfailed += origin == FROM_INDEX; /* until it has passed */
+	foreach (cell, open_conditions(so, origin))
+		if (!node_accepts(so, lfirst(cell)))
+			return ROW_FAILS_CONDITIONS;
 	if ((table->tests_filter || needs_protection) && !filter_accepts(so))
 		return ROW_FAILS_FILTER;
+	so->results.tests.nfailed -= origin == FROM_INDEX;
 	return dist != NULL ? compute_distance(so, origin, dist) : ROW_PASSES;
 }
 
@@ -361,7 +378,7 @@ is_on_visible_page(VectorScan *so, const ItemPointerData *tid)
 bool
 rows_have_conditions(const VectorScan *so)
 {
-	return open_conditions(so, FROM_INDEX) != NULL ||
+	return open_conditions(so, FROM_INDEX) != NIL ||
 		   (so->table->tests_filter && so->nodes.node->qual != NULL);
 }
 
@@ -381,6 +398,55 @@ rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid)
 	if (verdict != ROW_PASSES)
 		internals_count_removed(so, verdict == ROW_FAILS_FILTER, verdict == ROW_FAILS_CONDITIONS);
 	return verdict == ROW_PASSES;
+}
+
+/*
+ * The sample is the same for each query, and changes little while the table grows. So its pages
+ * stay in memory, and a repeated query finds the same rows. PostgreSQL allows the conditions of an
+ * index before all policies.
+ */
+bool
+rows_sample(VectorScan *so, TidSource *source, double budget)
+{
+	Relation heap = so->table_pages.rel;
+	ItemPointerData tids[SAMPLE_ROWS];
+	BlockNumber nblocks;
+	double cost;
+	double ntested = 0;
+	double npassed = 0;
+	int per_page;
+	int n = 0;
+
+	if (heap == NULL || source->conditions == NULL || source->is_sampled ||
+		(cost = filter_cost_of_row((List *) source->conditions->expr)) > MAX_CHEAP_FILTER_COST ||
+		(nblocks = RelationGetNumberOfBlocks(heap)) == 0)
+		return false;
+	per_page = (int) Min(Max(so->filter->table_rows / nblocks, 1), MaxHeapTuplesPerPage);
+	/* multiples of the golden ratio spread evenly, wherever they end */
+	for (uint32 i = 1; n < Min(SAMPLE_ROWS, budget / (COST_OF_SAMPLED_ROW + cost)); i++)
+	{
+		BlockNumber block = (uint32) (i * 0x9E3779B9) * pg_nextpower2_64(nblocks) >> 32;
+
+		ItemPointerSet(&tids[n], block, 1 + i % per_page);
+		n += block < nblocks;
+	}
+	for (int i = 0; i < n && npassed < SAMPLE_PASSING; i++)
+	{
+		for (int k = i; i % RERANK_BATCH == 0 && k < Min(i + RERANK_BATCH, n); k++)
+			internals_prefetch_row(so, &tids[k]);
+		internals_prefetch_tuple(so, &tids[Min(i + RERANK_BATCH / 4, n - 1)]);
+		if (!rows_fetch(so, (RowPlace){NODE_NONE}, &tids[i]))
+			continue;
+		ntested++;
+		npassed += node_accepts(so, source->conditions);
+	}
+	ExecClearTuple(so->table->slot);
+	source->is_sampled = true;
+	/* the planner's estimate is more precise, unless it is off by two standard deviations */
+	if (fabs(npassed - source->fraction * ntested) > 2 * sqrt(npassed + 1))
+		source->fraction =
+			Max(Max(npassed, 0.5) / ntested, source->rows->nrows / so->filter->table_rows);
+	return true;
 }
 
 void

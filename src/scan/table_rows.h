@@ -38,6 +38,11 @@ extern bool rows_have_conditions(const VectorScan *so);
  * one, and passes the plan node's conditions. A volatile filter is not evaluated.
  */
 extern bool rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid);
+/*
+ * Corrects the estimate of a source by testing its conditions on a sample of the table, at a cost
+ * of at most `budget`. Returns false if they are unknown or costly, or have been sampled.
+ */
+extern bool rows_sample(VectorScan *so, TidSource *source, double budget);
 /* Counts a candidate that has failed the filter before its exact distance was computed. */
 extern void rows_reject(VectorScan *so);
 /*
@@ -93,11 +98,6 @@ extern void rows_rerank_bounds(VectorScan *so);
  */
 extern void rows_rerank_tid_set(VectorScan *so, const TidSet *rows);
 /*
- * Tests the rows of so->results.tid_set against the filter in physical order, and returns a new TID
- * set of those that pass. Gives up and returns NULL as soon as it expects more than `most` of them.
- */
-extern TidSet *rows_narrow_tid_set(VectorScan *so, double most);
-/*
  * CandidateSource.advance for a NULL or zero query vector, for which any order is right: adds the
  * next row of the filter's TID set to so->results.
  */
@@ -121,17 +121,11 @@ extern bool rows_may_read_table(const VectorScan *so);
  */
 extern void rows_sort_table(VectorScan *so, int left_out);
 /*
- * Returns the rows of so->results.tid_set that are visible and pass the filter. Reads whole pages,
- * which suits a lossy TID set. The table must be a heap.
+ * Returns the rows that are visible and pass the filter: of so->results.tid_set, or else of the
+ * table, which must be a heap. Reads them in physical order. They may be beyond a cutoff.
  */
-extern TidSet *rows_test_pages(VectorScan *so);
-/*
- * Returns a RowFilter for a plain index scan with a WHERE clause. It collects the TID set by a
- * sequential scan of the table. Returns NULL if that is not possible, for example if the clause has
- * volatile functions.
- */
-extern RowFilter *rows_create_filter(VectorScan *so);
-/* Returns the cost (strategy.h) of each row of the table that this RowFilter tests. */
+extern TidSet *rows_collect(VectorScan *so);
+/* Returns the cost (strategy.h) of rows_collect(). */
 extern double rows_collect_cost(const VectorScan *so);
 
 #endif /* HNSWC_TABLE_ROWS_H */

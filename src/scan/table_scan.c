@@ -38,8 +38,6 @@ next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, Ro
 	while (internals_next_row(so, &cursor->table, so->table->slot, tid))
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (cursor->table.only != NULL && !tidset_has(cursor->table.only, tid))
-			continue;
 		so->counters.table_rows++;
 		*verdict = rows_examine(so, FROM_TABLE, dist);
 		if (*verdict == ROW_PASSES || *verdict == ROW_IS_NULL || *verdict == ROW_IS_ZERO)
@@ -47,7 +45,8 @@ next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, Ro
 		cursor->nfailed++;
 	}
 	/* add to EXPLAIN's "Rows Removed by Filter", except those counted during the index search */
-	internals_count_removed(so, Max(cursor->nfailed - (double) so->results.nfailed, 0), 0);
+	cursor->nfailed -= Min(so->results.tests.nfailed, (double) so->results.nfailed);
+	internals_count_removed(so, Max(cursor->nfailed, 0), 0);
 	return false;
 }
 
@@ -124,27 +123,23 @@ rows_sort_table(VectorScan *so, int left_out)
 	}
 }
 
-/*
- * Adds the TIDs of the rows that pass so->table->filter to `rows`; of all, or of those in `only`.
- */
-static pg_noinline void
-add_passing_rows(VectorScan *so, const TidSet *only, TidSet *rows)
+/* The arguments of add_passing_rows(). */
+typedef struct Collection
 {
-	PassingCursor cursor = {.table.only = only};
+	VectorScan *so;
+	TidSet *passing;
+} Collection;
+
+/* Collects the rows that pass so->table->filter: of the scan's TID set, or else of the table. */
+static pg_noinline void
+add_passing_rows(const Collection *collection)
+{
+	PassingCursor cursor = {.table.only = collection->so->results.tid_set};
 	ItemPointerData tid;
 	RowVerdict verdict;
 
-	while (next_passing_row(so, &cursor, &tid, &verdict, NULL))
-		tidset_add(rows, &tid);
-}
-
-TidSet *
-rows_test_pages(VectorScan *so)
-{
-	TidSet *passing = tidset_create(so->scan_cxt);
-
-	add_passing_rows(so, so->results.tid_set, passing);
-	return passing;
+	while (next_passing_row(collection->so, &cursor, &tid, &verdict, NULL))
+		tidset_add(collection->passing, &tid);
 }
 
 /*
@@ -160,16 +155,16 @@ filter_without_cutoff(const VectorScan *so)
 			   : NULL;
 }
 
-/* Runs add_passing_rows() with filter_without_cutoff(), in a subtransaction. `arg` is the scan. */
+/* Runs add_passing_rows() with filter_without_cutoff(), in a subtransaction. */
 static void
 add_rows_at_any_distance(void *arg)
 {
-	VectorScan *so = arg;
+	VectorScan *so = ((Collection *) arg)->so;
 
 	so->table->filter = filter_without_cutoff(so);
 	PG_TRY();
 	{
-		add_passing_rows(so, NULL, so->filter->rows);
+		add_passing_rows(arg);
 	}
 	PG_FINALLY();
 	{
@@ -180,46 +175,32 @@ add_rows_at_any_distance(void *arg)
 	PG_END_TRY();
 }
 
-/*
- * RowFilter.collect for a plain index scan: adds the TIDs of all rows that pass the filter to
- * filter->rows, by a sequential scan. They may include rows beyond a cutoff. Does not pause after
- * `most` TIDs.
- */
-static void
-collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
+TidSet *
+rows_collect(VectorScan *so)
 {
-	VectorScan *so = desc->opaque;
+	Collection collection = {so, tidset_create(so->scan_cxt)};
 
-	if (filter_without_cutoff(so) == NULL || !subtransaction_try(add_rows_at_any_distance, so))
+	if (filter_without_cutoff(so) == NULL ||
+		!subtransaction_try(add_rows_at_any_distance, &collection))
 	{
-		tidset_clear(filter->rows);
-		add_passing_rows(so, NULL, so->filter->rows);
+		tidset_clear(collection.passing);
+		add_passing_rows(&collection);
 	}
-	filter->is_complete = true;
+	return collection.passing;
 }
 
 double
 rows_collect_cost(const VectorScan *so)
 {
+	const TidSet *tid_set = so->results.tid_set;
 	const ExprState *filter = filter_without_cutoff(so);
+	double test = filter != NULL ? filter_cost_of_row((List *) filter->expr) : rows_filter_cost(so);
+	double rows = Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows);
+	double pages = RelationGetNumberOfBlocks(so->desc->heapRelation);
 
-	return filter != NULL ? filter_cost_of_row((List *) filter->expr) : rows_filter_cost(so);
-}
-
-RowFilter *
-rows_create_filter(VectorScan *so)
-{
-	Relation heap = so->desc->heapRelation;
-	RowFilter *filter;
-
-	if (so->nodes.node->qual == NULL || so->nodes.score != NULL || !so->table->tests_filter ||
-		!rows_may_read_table(so))
-		return NULL;
-	filter = MemoryContextAllocZero(so->scan_cxt, sizeof(RowFilter));
-	filter->collect = collect_passing_rows;
-	filter->origin = TIDS_FROM_TABLE;
-	filter->rows = tidset_create(so->scan_cxt);
-	filter->expected = so->nodes.node->plan->plan_rows;
-	filter->collect_cost = RelationGetNumberOfBlocks(heap) * COST_OF_TABLE_PAGE;
-	return filter;
+	if (tid_set == NULL)
+		return pages * COST_OF_TABLE_PAGE + rows * test;
+	rows = (double) tid_set->nrows;
+	return Min(Min(pages, rows), tidset_most_pages(tid_set)) * COST_OF_TABLE_PAGE +
+		   rows * (COST_OF_PLAN_ROW + test);
 }

@@ -3,6 +3,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "port/pg_bitutils.h"
 #include "scan/tidset.h"
 #include "store/optimistic.h"
@@ -51,15 +53,17 @@ set_bit(uint64 *words, uint64 position)
 
 /*
  * Allocates a bitmap for the range of TIDSET_RANGE_BLOCKS table blocks that contains `tid`, with
- * enough bits per block for its offset number. Copies the bits of the range's previous bitmap, if
+ * enough bits per block for its offset number. Moves the bits of the range's previous bitmap, if
  * any.
  */
-static pg_noinline void
-widen_range(TidSet *set, const ItemPointerData *tid)
+void
+tidset_widen(TidSet *set, const ItemPointerData *tid)
 {
-	uint32 number = ItemPointerGetBlockNumber(tid) / TIDSET_RANGE_BLOCKS;
+	uint32 number = ItemPointerGetBlockNumberNoCheck(tid) / TIDSET_RANGE_BLOCKS;
 	TidSetRange old;
 
+	if (!ItemPointerIsValid(tid))
+		elog(ERROR, "invalid TID for a TID set");
 	set->bits_per_block =
 		Max(set->bits_per_block, pg_nextpower2_32(ItemPointerGetOffsetNumber(tid)));
 	set->ranges = grow(set->ranges, &set->nranges, number + 2, sizeof(TidSetRange));
@@ -74,21 +78,9 @@ widen_range(TidSet *set, const ItemPointerData *tid)
 			set_bit(set->words + set->nwords,
 					bit / old.bits_per_block * set->bits_per_block + bit % old.bits_per_block);
 		}
+	memset(set->words + old.first, 0, old.bits_per_block * sizeof(uint64));
 	set->ranges[number] = (TidSetRange){set->nwords, set->bits_per_block};
 	set->nwords += set->bits_per_block;
-}
-
-void
-tidset_add(TidSet *set, const ItemPointerData *tid)
-{
-	uint64 position;
-
-	if (!ItemPointerIsValid(tid))
-		elog(ERROR, "invalid TID for a TID set");
-	while (unlikely((position = tidset_position(set, tid)) == 0))
-		widen_range(set, tid);
-	set_bit(set->words, position);
-	set->nrows++;
 }
 
 void
@@ -113,30 +105,41 @@ tidset_add_page(TidSet *set, BlockNumber block, OffsetNumber last, int nrows)
 	set->recheck = true;
 }
 
-/* Sets *tid to the next member of the TID set in physical order. Returns false at the end. */
+/* Loads the next word that has a member, unless cursor->left has one. Returns false at the end. */
 static inline bool
-next_row(const TidSet *set, TidCursor *cursor, ItemPointerData *tid)
+next_word(const TidSet *set, TidCursor *cursor)
 {
-	const TidSetRange *range = &set->ranges[cursor->range];
-	uint32 bit;
-
 	while (cursor->left == 0)
 	{
+		const TidSetRange *range = &set->ranges[cursor->range];
+
 		if (cursor->next < range->bits_per_block)
 			cursor->left = set->words[range->first + cursor->next++];
 		else if (cursor->range == set->nranges - 1)
 			return false;
 		else
 		{
-			range = &set->ranges[++cursor->range];
+			cursor->range++;
 			cursor->next = 0;
 		}
 	}
+	return true;
+}
+
+/* Sets *tid to the next member of the TID set in physical order. Returns false at the end. */
+static inline bool
+next_row(const TidSet *set, TidCursor *cursor, ItemPointerData *tid)
+{
+	uint32 width;
+	uint32 bit;
+
+	if (!next_word(set, cursor))
+		return false;
+	width = set->ranges[cursor->range].bits_per_block;
 	bit = (cursor->next - 1) * 64 + pg_rightmost_one_pos64(cursor->left);
 	ItemPointerSet(tid,
-				   cursor->range * TIDSET_RANGE_BLOCKS +
-					   (bit >> pg_rightmost_one_pos32(range->bits_per_block)),
-				   (bit & (range->bits_per_block - 1)) + 1);
+				   cursor->range * TIDSET_RANGE_BLOCKS + (bit >> pg_rightmost_one_pos32(width)),
+				   (bit & (width - 1)) + 1);
 	cursor->left &= cursor->left - 1;
 	return true;
 }
@@ -144,11 +147,65 @@ next_row(const TidSet *set, TidCursor *cursor, ItemPointerData *tid)
 int
 tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int most)
 {
+	TidCursor local = *cursor; /* stays in registers */
 	int n = 0;
 
-	while (n < most && next_row(set, cursor, &tids[n]))
+	while (n < most && next_row(set, &local, &tids[n]))
 		n++;
+	*cursor = local;
 	return n;
+}
+
+void
+tidset_skip(const TidSet *set, TidCursor *cursor, int64 n)
+{
+	/* unlike next_word(), this has no unpredictable branch on empty words */
+	for (int found; (found = pg_popcount64(cursor->left)) < n; n -= found)
+	{
+		while (cursor->next == set->ranges[cursor->range].bits_per_block)
+			*cursor = (TidCursor){cursor->range + 1};
+		cursor->left = set->words[set->ranges[cursor->range].first + cursor->next++];
+	}
+	for (; n > 0; n--)
+		cursor->left &= cursor->left - 1;
+}
+
+int64
+tidset_count(const TidSet *set)
+{
+	int64 n = 0;
+
+	for (uint32 i = 0; i < set->nwords; i++)
+		n += pg_popcount64(set->words[i]);
+	return n;
+}
+
+void
+tidset_intersect(TidSet *set, const TidSet *other)
+{
+	for (uint32 range = 0; range < set->nranges; range++)
+	{
+		TidSetRange own = set->ranges[range];
+		TidSetRange theirs = other->ranges[Min(range, other->nranges - 1)];
+
+		for (uint32 i = 0; i < own.bits_per_block; i++)
+		{
+			uint64 *word = &set->words[own.first + i];
+			TidCursor cursor = {range, i + 1, *word};
+			ItemPointerData tid;
+
+			if (theirs.bits_per_block == own.bits_per_block)
+				*word &= other->words[theirs.first + i];
+			else
+				while (cursor.left != 0 && next_row(set, &cursor, &tid))
+					if (!tidset_has(other, &tid))
+						tidset_remove(set, &tid);
+		}
+	}
+	/* a lossy page has more members than rows */
+	set->nrows = Min(set->nrows, other->nrows);
+	set->nrows = (int64) fmin(set->nrows, tidset_count(set));
+	set->nlossy = Min(set->nlossy, other->nlossy);
 }
 
 BlockNumber

@@ -55,14 +55,20 @@ typedef struct TidCursor
 
 /* Returns an empty TID set, allocated in `cxt`. */
 extern TidSet *tidset_create(MemoryContext cxt);
-/* Adds a TID, and counts it in `nrows` even if it was present. Raises an error if it is invalid. */
-extern void tidset_add(TidSet *set, const ItemPointerData *tid);
+/* Makes room for a TID, for tidset_add(). Raises an error if it is invalid. */
+extern void tidset_widen(TidSet *set, const ItemPointerData *tid);
 /* Adds the offsets 1 to `last` of a page, counts them as `nrows` rows, and sets `recheck`. */
 extern void tidset_add_page(TidSet *set, BlockNumber block, OffsetNumber last, int nrows);
 /* Returns the first block from `block` on that has a row in the set, or InvalidBlockNumber. */
 extern BlockNumber tidset_next_block(const TidSet *set, BlockNumber block);
 /* Copies the next TIDs in physical order to `tids`, at most `most`. Returns their number. */
 extern int tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int most);
+/* Moves a cursor over n TIDs, which must exist. */
+extern void tidset_skip(const TidSet *set, TidCursor *cursor, int64 n);
+/* Returns the number of TIDs that tidset_read() finds. */
+extern int64 tidset_count(const TidSet *set);
+/* Removes the TIDs that `other` lacks. Does not change `recheck`. */
+extern void tidset_intersect(TidSet *set, const TidSet *other);
 /*
  * Asks the operating system for the table pages of the set's next rows, while reads are slow. Call
  * it with each TID that the cursor has returned, before reading the row, and without a page lock.
@@ -91,6 +97,25 @@ tidset_position(const TidSet *set, const ItemPointerData *tid)
 	return ((uint64) range.first * 64 + block % TIDSET_RANGE_BLOCKS * range.bits_per_block +
 			place) &
 		   -(uint64) (place < range.bits_per_block);
+}
+
+/* Adds a TID, and counts it in `nrows` even if it was present. Raises an error if it is invalid. */
+static inline void
+tidset_add(TidSet *set, const ItemPointerData *tid)
+{
+	uint64 position;
+
+	while (unlikely((position = tidset_position(set, tid)) == 0))
+		tidset_widen(set, tid);
+	set->words[position / 64] |= UINT64CONST(1) << position % 64;
+	set->nrows++;
+}
+
+/* Returns about the number of pages in the ranges that have a member. */
+static inline double
+tidset_most_pages(const TidSet *set)
+{
+	return (double) set->nwords / Max(set->bits_per_block, 1) * TIDSET_RANGE_BLOCKS;
 }
 
 /* Returns true if a TID is in the TID set. Safe for any value, even an invalid TID. */

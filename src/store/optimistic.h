@@ -248,6 +248,21 @@ reader_prefetch(PageReader *reader, BlockNumber block, Size offset, Size size)
 }
 
 /*
+ * Prefetches the descriptor of a block's buffer. Returns where the page probably is, only for
+ * prefetching parts of it.
+ */
+static inline Page
+reader_prefetch_page(PageReader *reader, BlockNumber block)
+{
+	const BlockHint *hint = reader_hint(reader, block);
+
+	if (unlikely(hint->block != block))
+		return BufferBlocks;
+	prefetch_line(GetBufferDescriptor(hint->buffer - 1));
+	return BufferGetPage(hint->buffer);
+}
+
+/*
  * Returns true if reads are slow and a block is not known to be in shared buffers. The buffer's tag
  * is read without a lock, so the answer may be wrong.
  */

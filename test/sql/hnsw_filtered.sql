@@ -165,7 +165,7 @@ RESET hnswc.filtered_scan;
 -- any row passes, the search ends and all rows of the bitmap are measured.
 CREATE TABLE w (id int, v vector(3), g int);
 INSERT INTO w SELECT i, a_point(i), i % 3 FROM generate_series(1, 9000) i;
-INSERT INTO w SELECT i, a_point(i) + '[1100, 1100, 1100]', 3 FROM generate_series(9001, 12000) i;
+INSERT INTO w SELECT i, a_point(i) + '[1100, 1100, 1100]', 3 FROM generate_series(9001, 15000) i;
 CREATE INDEX w_v ON w USING hnsw (v vector_l2_ops);
 CREATE INDEX w_g ON w (g);
 CREATE INDEX w_id ON w (id);
@@ -194,7 +194,7 @@ BEGIN
 		query, condition, rows, sql, strategy, rows);
 END $$;
 SELECT * FROM walk('g IN (1, 2)', '[500, 400, 300]', 5000, true);
--- a wider search would cost more than the bitmap, which would then be made at once
+-- a wider search would cost more than the rows of the bitmap, which would then be made at once
 SET hnsw.ef_search = 40;
 SELECT * FROM walk('g = 3', '[1600, 1500, 1400]', 40, true);
 SELECT * FROM walk('g = 3', '[500, 400, 300]', 40, true);

@@ -89,7 +89,7 @@ cmp_ok($requests{$index}, '<', $reads{$index} / 3, "index: $requests{$index} req
 my $nearest = "ORDER BY v <-> '[0,0,0,0]' LIMIT";
 my %loops = (
 	'pre-filter' => "document = 1 $nearest 1000",
-	'rest of the filter' => "document = 1 AND id % 1000 = 0 $nearest 10",
+	'rest of the filter' => "document = 1 AND id % 1000 = 0 $nearest 300",
 	'null query vector' => 'document = 1 ORDER BY v <-> (SELECT NULL::vector) LIMIT 1000',
 	'null vectors' => "document = 2 $nearest 10");
 foreach my $name (sort keys %loops)

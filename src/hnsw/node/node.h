@@ -401,6 +401,9 @@ map_part(const ItemPointerData *tid)
 	return (ItemPointerGetOffsetNumber(tid) - 1) / MAP_STRIDE;
 }
 
+/* Maximum number of rows that rowmap_find() looks up at once. */
+#define MAP_BATCH 128
+
 /* The range that was read last: the next row is probably in it as well. Starts with zeros. */
 typedef struct MapCursor
 {

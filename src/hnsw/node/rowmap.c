@@ -176,21 +176,68 @@ leaf_of(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid)
 	return *block;
 }
 
+/* Copies the given words of a leaf. Returns true if `nodes` had these values already. */
+static inline bool
+copy_words(Page leaf, const uint16 *words, int n, NodeId *nodes)
+{
+	const volatile uint32 *entries = map_words(leaf);
+	uint32 difference = 0;
+
+	for (int i = 0; i < n; i++)
+	{
+		NodeId node = entries[words[i]];
+
+		difference |= node ^ nodes[i];
+		nodes[i] = node;
+	}
+	return difference == 0;
+}
+
+/* Reads n entries of a leaf. As in view_confirms(), two valid reads have to agree. */
+static void
+read_entries(PageReader *reader, BlockNumber leaf, const uint16 *words, int n, NodeId *nodes)
+{
+	PageView view = {0};
+	bool was_valid = false;
+
+	for (;;)
+	{
+		bool agrees = copy_words(view_page(reader, &view, leaf, PAGE_MAP_LEAF), words, n, nodes);
+		bool was_pinned = view.pinned != InvalidBuffer;
+		bool is_valid = view_is_valid(reader, &view);
+
+		if (was_pinned || (was_valid && is_valid && agrees))
+			break;
+		was_valid = is_valid;
+	}
+	view_close(reader, &view);
+}
+
 void
 rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tids, int n,
 			NodeId *nodes)
 {
-	PageView view = {0};
+	uint16 words[MAP_BATCH];
+	int ends[MAP_BATCH]; /* of the runs of rows on one leaf */
+	BlockNumber leaves[MAP_BATCH];
+	int nruns = 0;
 
-	/* `nodes` first has the leaves, whose words are all prefetched before one is read */
-	for (int i = 0; i < n; i++)
-		if ((nodes[i] = leaf_of(reader, cursor, &tids[i])) != 0)
-			reader_prefetch(reader, nodes[i],
-							PAGE_STREAM_START + map_word(&tids[i]) * sizeof(uint32),
-							sizeof(uint32));
-	for (int i = 0; i < n; i++)
-		nodes[i] = nodes[i] != 0
-					   ? read_word(reader, &view, nodes[i], PAGE_MAP_LEAF, map_word(&tids[i]))
-					   : NODE_NONE;
-	view_close(reader, &view);
+	Assert(n <= MAP_BATCH);
+	/* all words are prefetched before one is read */
+	for (int i = 0; i < n; ends[nruns++] = i)
+	{
+		uint32 leaf = rowmap_covers(&tids[i]) ? map_leaf(&tids[i]) : 0;
+		BlockNumber block = leaves[nruns] = leaf_of(reader, cursor, &tids[i]);
+		const uint32 *entries = map_words(reader_prefetch_page(reader, block));
+
+		do
+		{
+			words[i] = map_word(&tids[i]);
+			prefetch_line(&entries[words[i]]);
+			nodes[i] = NODE_NONE;
+		} while (++i < n && block != 0 && rowmap_covers(&tids[i]) && map_leaf(&tids[i]) == leaf);
+	}
+	for (int run = 0, from = 0; run < nruns; from = ends[run++])
+		if (leaves[run] != 0)
+			read_entries(reader, leaves[run], words + from, ends[run] - from, nodes + from);
 }

@@ -137,8 +137,8 @@ full_scan_vectorless(VectorScan *so, bool is_null)
 {
 	GraphSource *graph = graph_source(so);
 	KeyRef *keys;
-	int n = key_find_all(graph->keys.columns, &graph->pages->reader, so->desc->keyData,
-						 so->desc->numberOfKeys, is_null ? ROWS_NULL : ROWS_ZERO, &keys);
+	int n = key_find_all(graph->keys.columns, &graph->pages->reader, so->keys, so->nkeys,
+						 is_null ? ROWS_NULL : ROWS_ZERO, &keys);
 
 	for (int i = 0; i < n && add_lists(so, &keys[i]); i++)
 		;

@@ -46,7 +46,7 @@ is_key_wanted(const VectorScan *so, NodeId key)
 static bool
 is_row_expected(const VectorScan *so, const Candidate *candidate)
 {
-	return so->filter != NULL ||
+	return so->filter != NULL || rows_have_conditions(so) ||
 		   candidate - so->queue.candidates < so->order.first + (double) so->order.nreturned;
 }
 

@@ -4,7 +4,8 @@
  *
  * The row map leads from a row's TID to its element. If the index has 1-bit codes, these give a
  * lower bound of each row's distance. Elements are then read in the order of their bounds, a few in
- * each step, until the scan has its rows. So a query with a LIMIT reads few of their pages.
+ * each step, until the scan has its rows. So a query with a LIMIT reads few of their pages. Nothing
+ * is sorted: a step takes all rows below a threshold, and needs one float for each of the others.
  *
  * An entry of the row map may be outdated, so the element is used only if it has the row's TID,
  * itself or among its duplicates. Rows whose element was not found are read from the table.
@@ -14,6 +15,7 @@
  */
 #include "postgres.h"
 
+#include <float.h>
 #include <math.h>
 
 #include "access/tableam.h"
@@ -21,38 +23,37 @@
 #include "miscadmin.h"
 #include "scan/table_rows.h"
 
-/* Rows whose 1-bit codes or elements are fetched together. */
+/* Rows whose elements are fetched together. */
 #define BATCH 64
 /*
- * Standard deviations by which a lower bound is below the estimate of a 1-bit code. Two of 10,000
+ * Standard deviations by which a lower bound is below the estimate of a 1-bit code. Six of 1,000
  * rows are nearer than that, and even these are usually read in time.
  */
-#define BOUND_DEVIATIONS 3.5f
-/*
- * Each step reads this fraction of the number of rows that have been read before, and BATCH more.
- */
-#define STEP_GROWTH 0.25
+#define BOUND_DEVIATIONS 2.5f
+/* The threshold of a step is the bound of this rank in a sample of the rows. */
+#define THRESHOLD_RANK 16
+/* Each step reads FIRST_STEP rows, and this fraction of the number that has been read before. */
+#define FIRST_STEP 96
+#define STEP_GROWTH 0.5
 
 /* The state of a scan that orders the rows of a TID set. */
 struct RowSource
 {
 	const TidSet *tid_set;
-	MappedRow *rows;
-	/* the rows whose elements have not been read: `node` indexes `rows`, `dist` is a lower bound */
-	CandidateQueue unread;
-	int nread;
+	float *bounds; /* a lower bound for each row, in physical order; NAN once it has been read */
+	int64 nbounds;
+	int64 nread;
 	VisitedSet queued;  /* elements that have been added to the scan's queue */
 	TidSet *duplicates; /* the rows of those that have duplicates */
 	TidSet *missing;    /* rows that have to be read from the table at the end of the step */
 };
 
 /*
- * Returns true if the elements of rows need to be read only in the order of their 1-bit codes. The
- * estimates of sketches have no bounds. In other tables than heaps, the row map may lack some of an
- * element's rows, which are recognized as its duplicates only if all are read in one step.
+ * The estimates of sketches have no bounds. In other tables than heaps, the row map may lack some
+ * of an element's rows, which are recognized as its duplicates only if all are read in one step.
  */
-static bool
-can_read_lazily(const VectorScan *so)
+bool
+row_source_is_lazy(const VectorScan *so)
 {
 	return graph_state(so->state)->layout.one_bit_size > 0 && so->type->sketch_dims == 0 &&
 		   so->desc->heapRelation->rd_tableam == GetHeapamTableAmRoutine();
@@ -86,17 +87,28 @@ note_duplicates(VectorScan *so, RowSource *source, NodeId element, const NodeRow
 
 /* Reads the elements of at most BATCH rows, and adds them to the scan's queue. */
 static void
-read_elements(VectorScan *so, RowSource *source, const MappedRow *rows, int n)
+read_elements(VectorScan *so, RowSource *source, MapCursor *map, const ItemPointerData *all,
+			  int nall)
 {
 	GraphSource *graph = graph_source(so);
-	Candidate *out = queue_reserve(&so->queue, n);
+	Candidate *out = queue_reserve(&so->queue, nall);
 	int nout = 0;
-	NodeId nodes[BATCH] = {0};
+	int n = 0;
+	NodeId nodes[BATCH];
+	ItemPointerData tids[BATCH];
 	NodeRow found_rows[BATCH];
 	Candidate found[BATCH];
 
-	for (int i = 0; i < n; i++)
-		nodes[i] = rows[i].node;
+	CHECK_FOR_INTERRUPTS();
+	rowmap_find(&graph->pages->reader, map, all, nall, nodes);
+	for (int i = 0; i < nall; i++)
+		if (nodes[i] == NODE_NONE)
+			tidset_add(source->missing, &all[i]);
+		else
+		{
+			nodes[n] = nodes[i];
+			tids[n++] = all[i];
+		}
 	page_store_fetch(&graph->pages->store, nodes, n);
 	nodes_estimate(&graph->pages->reader, graph->by_code, 0, nodes, n, false, found, found_rows);
 	for (int i = 0; i < n; i++)
@@ -104,7 +116,7 @@ read_elements(VectorScan *so, RowSource *source, const MappedRow *rows, int n)
 		NodeRow *row = &found_rows[i];
 		bool is_live = found[i].node != NODE_NONE && !(found[i].flags & CANDIDATE_DEAD);
 		bool is_killed = is_live && scan_unmark(so, &row->heap_tid);
-		bool is_own = is_live && memcmp(&row->heap_tid, &rows[i].tid, sizeof(ItemPointerData)) == 0;
+		bool is_own = is_live && memcmp(&row->heap_tid, &tids[i], sizeof(ItemPointerData)) == 0;
 		bool is_shared = is_live && node_row_is_shared(row);
 
 		/* an element may be read for several rows, and gain or lose duplicates in between */
@@ -115,89 +127,123 @@ read_elements(VectorScan *so, RowSource *source, const MappedRow *rows, int n)
 				note_duplicates(so, source, nodes[i], row);
 		}
 		if (!is_own)
-			tidset_add(source->missing, &rows[i].tid);
+			tidset_add(source->missing, &tids[i]);
 	}
 	queue_added(&so->queue, nout);
 }
 
-/* Adds at most BATCH rows to source->unread, with lower bounds from their 1-bit codes. */
+/* Reads the elements of all rows of the TID set. */
 static void
-bound_rows(VectorScan *so, RowSource *source, const MappedRow *rows, int n)
+read_all(VectorScan *so, RowSource *source)
 {
-	GraphSource *graph = graph_source(so);
-	int first = source->unread.n;
-	Candidate *out = queue_reserve(&source->unread, n);
-	NodeId nodes[BATCH] = {0};
-
-	for (int i = 0; i < n; i++)
-		nodes[i] = rows[i].node;
-	one_bit_fetch(&graph->pages->reader, &graph->pages->queue, nodes, n);
-	Assert(first + n <= source->tid_set->nrows);
-	memcpy(source->rows + first, rows, n * sizeof(MappedRow));
-	(void) one_bit_estimate(&graph->pages->reader, &graph->pages->queue, graph->by_code, out);
-	for (int i = 0; i < n; i++)
-		out[i] =
-			(Candidate){.dist = out[i].dist - BOUND_DEVIATIONS * out[i].bound, .node = first + i};
-	queue_added(&source->unread, n);
-}
-
-/* Looks up all rows of the TID set in the row map. Reads their elements, unless that can wait. */
-static void
-look_up_rows(VectorScan *so, RowSource *source)
-{
-	const TidSet *tid_set = source->tid_set;
-	bool is_lazy = can_read_lazily(so);
 	MapCursor map = {0};
 	TidCursor cursor = {0};
 	ItemPointerData tids[BATCH];
-	int ntids;
 
-	if (is_lazy)
-		source->rows = palloc_extended(tid_set->nrows * sizeof(MappedRow), MCXT_ALLOC_HUGE);
-	while ((ntids = tidset_read(tid_set, &cursor, tids, BATCH)) > 0)
+	for (int n; (n = tidset_read(source->tid_set, &cursor, tids, BATCH)) > 0;)
 	{
-		NodeId nodes[BATCH];
-		MappedRow rows[BATCH];
-		int n = 0;
-
-		CHECK_FOR_INTERRUPTS();
-		rowmap_find(&graph_source(so)->pages->reader, &map, tids, ntids, nodes);
-		for (int i = 0; i < ntids; i++)
-			if (nodes[i] == NODE_NONE)
-				tidset_add(source->missing, &tids[i]);
-			else
-				rows[n++] = (MappedRow){nodes[i], tids[i]};
-		(is_lazy ? bound_rows : read_elements)(so, source, rows, n);
+		read_elements(so, source, &map, tids, n);
 		so->counters.entries += n;
 	}
 }
 
+/* Computes source->bounds from the 1-bit codes. A row that the row map lacks has no bound. */
+static void
+bound_all(VectorScan *so, RowSource *source)
+{
+	GraphSource *graph = graph_source(so);
+	PageReader *reader = &graph->pages->reader;
+	MapCursor map = {0};
+	TidCursor cursor = {0};
+	ItemPointerData tids[MAP_BATCH];
+
+	source->bounds =
+		palloc_extended(tidset_count(source->tid_set) * sizeof(float), MCXT_ALLOC_HUGE);
+	for (int n; (n = tidset_read(source->tid_set, &cursor, tids, MAP_BATCH)) > 0;)
+	{
+		NodeId nodes[MAP_BATCH];
+		NodeId mapped[MAP_BATCH];
+		Candidate found[MAP_BATCH];
+		int nmapped = 0;
+
+		CHECK_FOR_INTERRUPTS();
+		rowmap_find(reader, &map, tids, n, nodes);
+		for (int i = 0; i < n; i++)
+		{
+			mapped[nmapped] = nodes[i];
+			nmapped += nodes[i] != NODE_NONE;
+		}
+		one_bit_fetch(reader, &graph->pages->queue, mapped, nmapped);
+		so->counters.entries +=
+			one_bit_estimate(reader, &graph->pages->queue, graph->by_code, found);
+		for (int i = 0, k = 0; i < n; i++)
+		{
+			float bound = -INFINITY;
+
+			if (nodes[i] != NODE_NONE)
+				bound = found[k].dist - BOUND_DEVIATIONS * found[k].bound;
+			k += nodes[i] != NODE_NONE;
+			source->bounds[source->nbounds++] = isnan(bound) ? -INFINITY : bound;
+		}
+	}
+}
+
+/* Returns a value that about `wanted` bounds do not exceed; INFINITY if there are about as few. */
+static float
+choose_threshold(const RowSource *source, int64 wanted)
+{
+	float least[THRESHOLD_RANK + 1];
+	int n = 0;
+
+	/* an odd step follows no period of the table's pages */
+	for (int64 i = 0; i < source->nbounds; i += wanted / THRESHOLD_RANK | 1)
+	{
+		float bound = source->bounds[i];
+		int at = n;
+
+		if (isnan(bound))
+			continue;
+		for (; at > 0 && least[at - 1] > bound; at--)
+			least[at] = least[at - 1];
+		least[at] = bound;
+		n += n < THRESHOLD_RANK;
+	}
+	return n == THRESHOLD_RANK ? least[n - 1] : INFINITY;
+}
+
 /*
- * Reads the elements of the `wanted` rows with the least bounds. Returns a lower bound of the
+ * Reads the elements of about `wanted` rows with the least bounds. Returns a lower bound of the
  * distances of the unread rows; INFINITY if there are none.
  */
 static float
-read_nearest(VectorScan *so, RowSource *source, double wanted)
+read_nearest(VectorScan *so, RowSource *source, int64 wanted)
 {
-	float horizon = -INFINITY;
+	float threshold = choose_threshold(source, wanted);
+	int64 end = source->nread + 2 * wanted;
+	MapCursor map = {0};
+	TidCursor cursor = {0};
+	int64 next = 0; /* the position of the cursor */
+	ItemPointerData tids[BATCH];
+	int n = 0;
 
-	while (wanted > 0)
+	for (int64 i = 0; i < source->nbounds; i++)
 	{
-		const Candidate *nearest;
-		int n = queue_take(&source->unread, (int) Min(ceil(wanted), BATCH), &nearest);
-		MappedRow rows[BATCH];
-
-		if (n == 0)
-			return INFINITY;
-		CHECK_FOR_INTERRUPTS();
-		for (int i = 0; i < n; i++)
-			rows[i] = source->rows[nearest[i].node];
-		horizon = nearest[n - 1].dist;
-		read_elements(so, source, rows, n);
-		source->nread += n;
-		wanted -= n;
+		/* any number of bounds may be equal */
+		if (likely(!(source->bounds[i] <= threshold)) ||
+			(source->bounds[i] == threshold && source->nread >= end))
+			continue;
+		source->bounds[i] = NAN;
+		source->nread++;
+		tidset_skip(source->tid_set, &cursor, i - next);
+		next = i + tidset_read(source->tid_set, &cursor, &tids[n++], 1);
+		if (n < BATCH)
+			continue;
+		read_elements(so, source, &map, tids, n);
+		n = 0;
 	}
-	return horizon;
+	if (n > 0)
+		read_elements(so, source, &map, tids, n);
+	return source->nread < source->nbounds ? Min(threshold, FLT_MAX) : INFINITY;
 }
 
 /* Computes the distances of source->missing from the table, except for rows of queued elements. */
@@ -222,11 +268,10 @@ row_source_begin(VectorScan *so)
 
 	Assert(so->results.tid_set != NULL && so->query.given);
 	source->tid_set = so->results.tid_set;
-	queue_init(&source->unread, so->scan_cxt, NULL, NULL);
 	visited_init(&source->queued);
 	source->duplicates = tidset_create(so->scan_cxt);
 	source->missing = tidset_create(so->scan_cxt);
-	look_up_rows(so, source);
+	(row_source_is_lazy(so) ? bound_all : read_all)(so, source);
 	MemoryContextSwitchTo(old);
 	return source;
 }
@@ -235,8 +280,9 @@ double
 row_source_advance(RowSource *source, VectorScan *so)
 {
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
-	double needed = so->cutoff == NULL ? so->order.limit - source->nread : 0;
-	float horizon = read_nearest(so, source, BATCH + Max(STEP_GROWTH * source->nread, needed));
+	double needed = so->cutoff == NULL ? Min(so->order.limit, source->nbounds) - source->nread : 0;
+	float horizon =
+		read_nearest(so, source, FIRST_STEP + (int64) Max(STEP_GROWTH * source->nread, needed));
 
 	read_missing(so, source);
 	MemoryContextSwitchTo(old);

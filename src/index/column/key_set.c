@@ -104,7 +104,10 @@ read_condition(const OrderedColumn *column, const ScanKeyData *key, bool *is_los
 		deconstruct_array(array, ARR_ELEMTYPE(array), length, byval, align, &values, &nulls,
 						  &nvalues);
 	}
-	list = list_for(nvalues);
+	list = list_for(nvalues + 1);
+	/* see key_union_evaluate() */
+	if (key->sk_flags & SK_SEARCHNULL)
+		list.ranges[list.n++] = whole_list(column, false, true).ranges[0];
 	for (int i = 0; i < nvalues; i++)
 	{
 		ValueRange *range = &list.ranges[list.n];
@@ -258,7 +261,7 @@ key_set_last(const KeySet *set, uint8 *key)
 			   set->columns.columns[i].size);
 }
 
-/* Returns true if column i has no condition. Only then can it be both null and not null. */
+/* Returns true if column i has no condition. Only then has one range null and other values. */
 static bool
 is_free(const KeySet *set, int i)
 {
@@ -305,7 +308,8 @@ key_set_filter(const KeySet *set, const uint8 *keys, Size stride, int n, uint32 
 		int unused = (int) sizeof(uint64) + 1 - column->size; /* bytes of a word */
 		int shift = BITS_PER_BYTE * Max(unused, 0);
 		uint64 least = first_word(list->ranges->first, shift);
-		uint64 span = first_word(list->ranges[list->n - 1].last, shift) - least;
+		bool adds_null = list->n > 1 && list->ranges[list->n - 1].first[0]; /* to other values */
+		uint64 span = first_word(list->ranges[list->n - 1 - adds_null].last, shift) - least;
 		uint8 isnull = list->ranges->first[0];
 		uint32 passing = 0;
 
@@ -316,7 +320,8 @@ key_set_filter(const KeySet *set, const uint8 *keys, Size stride, int n, uint32 
 			const uint8 *value = keys + row * stride + column->offset;
 
 			passing =
-				2 * passing + ((*value == isnull) & (first_word(value, shift) - least <= span));
+				2 * passing + (((*value == isnull) & (first_word(value, shift) - least <= span)) |
+							   (adds_null & (*value != 0)));
 		}
 		rows &= passing;
 		for (uint32 rest = list->n > 1 || unused < 0 ? rows : 0; rest != 0; rest &= rest - 1)

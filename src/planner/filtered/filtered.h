@@ -76,15 +76,14 @@ extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitma
 						  Path *path);
 
 /*
- * Plan and path methods of a filtered scan. In the CustomScan, custom_private has the vector
- * index's OID, and custom_plans has a plan for each bitmap. custom_exprs has three items: the
- * distance (an OpExpr with the indexed expression on the left), the list of the bitmap's
- * conditions, and the list of guards.
+ * Plan and path methods of a filtered scan. In the CustomScan, custom_plans has a plan for each
+ * bitmap. custom_exprs has three items: the distance (an OpExpr with the indexed expression on the
+ * left), the list of the bitmaps' conditions, and the list of guards. custom_private has the vector
+ * index's OID, the table's estimated rows, and for each bitmap the number of its conditions.
  *
  * A guard is an expression without columns, such as $1 IS NOT NULL. Bitmap i must not be used if
  * guard i is false. A null guard says that it is usable, but costly to start. Bitmaps after the
- * last guard are always usable. If there are several bitmaps, or a guard, the list of conditions is
- * empty, and the node's qual checks all conditions.
+ * last guard are always usable. Only these have conditions; the node's qual has all others.
  */
 extern const CustomScanMethods filtered_scan_methods;
 

@@ -5,19 +5,18 @@
  * can combine indexes of any kind to a bitmap of these rows, but a bitmap has no order. A filtered
  * scan returns the rows of the bitmap in the order of one of this extension's indexes.
  *
- * The bitmap is the one that PostgreSQL would choose for a bitmap heap scan. The planner may
- * already have discarded that path for a cheaper one. So find_bitmap() lets the planner create it
- * again, for a copy of the RelOptInfo that has no other paths. Join conditions are not used,
- * because an order by distance is useless on the inner side of a join.
+ * The first bitmaps are the inputs of the one that PostgreSQL would choose for a bitmap heap scan.
+ * The planner may already have discarded that path for a cheaper one. So find_bitmap() lets the
+ * planner create it again, for a copy of the RelOptInfo that has no other paths. Join conditions
+ * are not used, because an order by distance is useless on the inner side of a join.
  *
- * PostgreSQL also makes the BitmapHeapScan plan. The filtered scan takes two parts of it: the child
- * plan that builds the bitmap, and the qual. The qual has all conditions that the bitmap does not
- * imply, in the order that security barriers require.
+ * PostgreSQL also makes the BitmapHeapScan plan, for the AND of all bitmaps. The filtered scan
+ * takes two parts of it: the plans that build the bitmaps, and the qual. The qual has all
+ * conditions that the bitmaps do not imply, in the order that security barriers require.
  */
 #include "postgres.h"
 
 #include "am/am.h"
-#include "catalog/pg_am_d.h"
 #include "index/column/catalog.h"
 #include "index/column/definition.h"
 #include "nodes/makefuncs.h"
@@ -32,25 +31,27 @@
 #include "query/expression.h"
 
 /*
- * Maximum number of btrees that a filtered scan reads alternately to find the one with the fewest
- * matching rows. Btrees for optional filters, such as `$1 IS NULL OR owner = $1`, do not count.
- * Each btree adds up to 10 % to the time of a search.
+ * Bitmaps that PostgreSQL would not choose are added while there are fewer than this number. Those
+ * for optional filters, such as `$1 IS NULL OR owner = $1`, do not count. Each may add 10 % to the
+ * time of a search.
  */
-#define MAX_BTREES 3
+#define MAX_BITMAPS 4
 
 int hnsw_filtered_scan = FILTERED_SCAN_ON;
 
-/* One of the alternative bitmaps from which a filtered scan can get the TIDs of matching rows. */
-typedef struct BitmapChoice
+/* The bitmaps from which a filtered scan can get the TIDs of matching rows. */
+typedef struct Bitmaps
 {
-	Path *path;
-	Selectivity selectivity;
+	List *optional; /* Paths for optional filters */
 	/*
-	 * A test of parameters, such as $1 IS NOT NULL. Unless it is true at run time, the bitmap may
-	 * miss rows that pass WHERE, and must not be used. NULL if the bitmap is always usable.
+	 * For each of these, a test of parameters, such as $1 IS NOT NULL. Unless it is true at run
+	 * time, the bitmap may miss rows that pass WHERE, and must not be used.
 	 */
-	Expr *guard;
-} BitmapChoice;
+	List *guards;
+	List *always;     /* the other Paths */
+	List *conditions; /* of `always` */
+	Path *usual;      /* the bitmap by which the scan's cost is estimated; NULL if there is none */
+} Bitmaps;
 
 /*
  * Returns true if an index has no predicate, or one without user-defined code. A filtered scan
@@ -97,7 +98,7 @@ bitmap_indexes(const RelOptInfo *rel, const List *more, const List *used)
  * is none. It is planned for the table's restriction clauses, without the RestrictInfos in `used`,
  * and with `condition` unless that is NULL.
  */
-static BitmapChoice *
+static Path *
 find_bitmap(PlannerInfo *root, const RelOptInfo *rel, Expr *condition, const List *used)
 {
 	RelOptInfo copy = *rel;
@@ -112,103 +113,9 @@ find_bitmap(PlannerInfo *root, const RelOptInfo *rel, Expr *condition, const Lis
 		Path *path = lfirst(cell);
 
 		if (IsA(path, BitmapHeapPath) && path->param_info == NULL)
-		{
-			BitmapChoice *bitmap = palloc0(sizeof(BitmapChoice));
-			Cost cost;
-
-			bitmap->path = ((BitmapHeapPath *) path)->bitmapqual;
-			cost_bitmap_tree_node(bitmap->path, &cost, &bitmap->selectivity);
-			return bitmap;
-		}
+			return ((BitmapHeapPath *) path)->bitmapqual;
 	}
 	return NULL;
-}
-
-static int
-compare_selectivities(const ListCell *a, const ListCell *b)
-{
-	Selectivity x = ((const BitmapChoice *) lfirst(a))->selectivity;
-	Selectivity y = ((const BitmapChoice *) lfirst(b))->selectivity;
-
-	return (x > y) - (x < y);
-}
-
-/* Returns the IndexClauses of a bitmap if it is one scan of a btree, and otherwise NIL. */
-static List *
-btree_clauses(const BitmapChoice *bitmap)
-{
-	const IndexPath *path = bitmap != NULL ? (const IndexPath *) bitmap->path : NULL;
-
-	return path != NULL && IsA(path, IndexPath) && path->indexinfo->relam == BTREE_AM_OID
-			   ? path->indexclauses
-			   : NIL;
-}
-
-/*
- * If `bitmap` is a single btree scan, returns BitmapChoices for further btree scans, on conditions
- * that neither `bitmap` nor the RestrictInfo list `used` has. Estimates may be wrong, so the
- * executor reads all these btrees alternately and uses the one with the fewest matching rows.
- */
-static List *
-other_btrees(PlannerInfo *root, const RelOptInfo *rel, BitmapChoice *bitmap, List *used)
-{
-	List *others = NIL;
-	ListCell *cell;
-
-	while (btree_clauses(bitmap) != NIL &&
-		   list_length(others) + 1 < Min(list_length(rel->baserestrictinfo), MAX_BTREES))
-	{
-		foreach (cell, btree_clauses(bitmap))
-			used = lappend(used, lfirst_node(IndexClause, cell)->rinfo);
-		bitmap = find_bitmap(root, rel, NULL, used);
-		if (btree_clauses(bitmap) != NIL)
-			others = lappend(others, bitmap);
-	}
-	return others;
-}
-
-/*
- * Returns the alternative bitmaps (BitmapChoice) from which a filtered scan can learn which rows of
- * `rel` pass WHERE. First come those for optional filters, by increasing number of rows. Then comes
- * the bitmap that PostgreSQL would choose, if any, and then btree scans for conditions that
- * PostgreSQL's bitmap does not use.
- */
-static List *
-find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
-{
-	List *guarded = filtered_guarded_conditions(root, rel);
-	BitmapChoice *always = find_bitmap(root, rel, NULL, guarded);
-	List *bitmaps = always != NULL ? list_make1(always) : NIL;
-	ListCell *cell;
-
-	foreach (cell, rel->baserestrictinfo)
-	{
-		Expr *guard = NULL;
-		Expr *condition = filtered_optional_condition(root, rel, lfirst(cell), &guard);
-		BitmapChoice *bitmap =
-			condition != NULL ? find_bitmap(root, rel, condition, guarded) : NULL;
-
-		if (bitmap != NULL && (always == NULL || bitmap->selectivity < always->selectivity))
-		{
-			bitmap->guard = guard;
-			bitmaps = lappend(bitmaps, bitmap);
-		}
-	}
-	list_sort(bitmaps, compare_selectivities);
-	return list_concat(bitmaps, other_btrees(root, rel, always, guarded));
-}
-
-/* Returns the BitmapHeapScan in `plan`, skipping any gating Result nodes above it. */
-static BitmapHeapScan *
-bitmap_plan(Plan *plan)
-{
-	/*
-	 * A gating Result tests a pseudoconstant condition. It can be dropped here, because the planner
-	 * puts another one above the filtered scan.
-	 */
-	while (IsA(plan, Result) && plan->lefttree != NULL)
-		plan = plan->lefttree;
-	return castNode(BitmapHeapScan, plan);
 }
 
 /*
@@ -240,10 +147,80 @@ bitmap_conditions(const Path *path)
 	return conditions;
 }
 
+/* Returns the inputs of a BitmapAnd, or the bitmap itself, except those without a new condition. */
+static List *
+new_inputs(Path *bitmap, const List *known)
+{
+	List *inputs = NIL;
+	ListCell *cell;
+
+	if (bitmap == NULL)
+		return NIL;
+	if (!IsA(bitmap, BitmapAndPath))
+		return list_difference(bitmap_conditions(bitmap), known) != NIL ? list_make1(bitmap) : NIL;
+	foreach (cell, ((BitmapAndPath *) bitmap)->bitmapquals)
+		inputs = list_concat(inputs, new_inputs(lfirst(cell), known));
+	return inputs;
+}
+
+/*
+ * Finds a bitmap for each condition that an index serves, beginning with those that PostgreSQL
+ * would choose. Estimates may be wrong, so the executor decides which of them it reads.
+ */
+static Bitmaps
+find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
+{
+	List *guarded = filtered_guarded_conditions(root, rel);
+	Bitmaps found = {.usual = find_bitmap(root, rel, NULL, guarded)};
+	ListCell *cell;
+
+	for (List *inputs = new_inputs(found.usual, NIL); inputs != NIL;)
+	{
+		List *used = list_copy(guarded);
+
+		found.always = list_concat(found.always, inputs);
+		foreach (cell, inputs)
+			found.conditions = list_concat(found.conditions, bitmap_conditions(lfirst(cell)));
+		foreach (cell, rel->baserestrictinfo)
+			if (list_member(found.conditions, lfirst_node(RestrictInfo, cell)->clause))
+				used = lappend(used, lfirst(cell));
+		if (list_length(found.always) >= MAX_BITMAPS ||
+			list_length(used) >= list_length(rel->baserestrictinfo))
+			break;
+		inputs = new_inputs(find_bitmap(root, rel, NULL, used), found.conditions);
+	}
+	foreach (cell, rel->baserestrictinfo)
+	{
+		Expr *guard = NULL;
+		Expr *condition = filtered_optional_condition(root, rel, lfirst(cell), &guard);
+		Path *bitmap = condition != NULL ? find_bitmap(root, rel, condition, guarded) : NULL;
+
+		found.optional = list_concat(found.optional, new_inputs(bitmap, found.conditions));
+		while (list_length(found.guards) < list_length(found.optional))
+			found.guards = lappend(found.guards, copyObjectImpl(guard));
+	}
+	if (found.always == NIL)
+		found.usual = found.optional != NIL ? llast(found.optional) : NULL;
+	return found;
+}
+
+/* Returns the BitmapHeapScan in `plan`, skipping any gating Result nodes above it. */
+static BitmapHeapScan *
+bitmap_plan(Plan *plan)
+{
+	/*
+	 * A gating Result tests a pseudoconstant condition. It can be dropped here, because the planner
+	 * puts another one above the filtered scan.
+	 */
+	while (IsA(plan, Result) && plan->lefttree != NULL)
+		plan = plan->lefttree;
+	return castNode(BitmapHeapScan, plan);
+}
+
 /*
  * PlanCustomPath callback: makes the CustomScan of a filtered scan. `plans` has a BitmapHeapScan
- * for each bitmap that the executor may choose. The heap scans are dropped, and their children,
- * which build the bitmaps, become children of the CustomScan.
+ * for each guard, and one for the AND of the other bitmaps, if there are any. The heap scans and
+ * the BitmapAnd are dropped, and their inputs become children of the CustomScan.
  */
 static Plan *
 filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist,
@@ -251,11 +228,6 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 {
 	CustomScan *scan = makeNode(CustomScan);
 	List *guards = lthird(path->custom_private);
-	/*
-	 * Position in `plans` of the bitmap that PostgreSQL itself would choose, if any. Before it come
-	 * the bitmaps for optional filters, each with an entry in `guards`.
-	 */
-	int usual = list_length(guards);
 	List *conditions = NIL;
 	ListCell *cell;
 
@@ -263,27 +235,37 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 	scan->scan.scanrelid = rel->relid;
 	scan->flags = path->flags;
 	scan->scan.plan.qual = extract_actual_clauses(clauses, false);
+	scan->custom_private =
+		list_make2_oid(lsecond_node(IndexOptInfo, path->custom_private)->indexoid,
+					   (Oid) Min(rel->tuples, OID_MAX));
+	for (int i = 0; i < list_length(guards); i++)
+	{
+		scan->custom_plans =
+			lappend(scan->custom_plans, outerPlan(bitmap_plan(list_nth(plans, i))));
+		scan->custom_private = lappend_oid(scan->custom_private, 0);
+	}
 	/*
-	 * Test the conditions of the bitmap that PostgreSQL would choose before all others, as a bitmap
-	 * heap scan does. The other conditions may raise errors for rows outside that bitmap.
+	 * The bitmaps' conditions are tested before all others, as in a bitmap heap scan. The other
+	 * conditions may raise errors for rows outside the bitmaps.
 	 */
-	if (usual < list_length(plans))
+	if (list_length(guards) < list_length(plans))
 	{
-		scan->scan.plan.qual = bitmap_plan(list_nth(plans, usual))->scan.plan.qual;
-		conditions =
-			bitmap_conditions(list_nth_node(BitmapHeapPath, path->custom_paths, usual)->bitmapqual);
+		Plan *all = outerPlan(bitmap_plan(llast(plans)));
+
+		scan->scan.plan.qual = bitmap_plan(llast(plans))->scan.plan.qual;
+		scan->custom_plans =
+			list_concat(scan->custom_plans,
+						IsA(all, BitmapAnd) ? ((BitmapAnd *) all)->bitmapplans : list_make1(all));
 	}
-	if (list_length(plans) > 1)
+	foreach (cell, (List *) lfourth(path->custom_private))
 	{
-		scan->scan.plan.qual = list_concat(conditions, scan->scan.plan.qual);
-		conditions = NIL;
+		List *own = bitmap_conditions(lfirst(cell));
+
+		conditions = list_concat(conditions, own);
+		scan->custom_private = lappend_oid(scan->custom_private, list_length(own));
 	}
-	foreach (cell, plans)
-		scan->custom_plans = lappend(scan->custom_plans, outerPlan(bitmap_plan(lfirst(cell))));
 	scan->custom_exprs =
 		list_make3(linitial_node(OpExpr, path->custom_private), conditions, guards);
-	scan->custom_private =
-		list_make1_oid(lsecond_node(IndexOptInfo, path->custom_private)->indexoid);
 	scan->methods = &filtered_scan_methods;
 	return &scan->scan.plan;
 }
@@ -294,38 +276,34 @@ static const CustomPathMethods filtered_path_methods = {
 };
 
 /*
- * Adds a filtered scan path that combines `plain`, the path for a vector index alone, with a list
- * of BitmapChoices. Does nothing if path_use() forbids the index. Removes the index's plain paths:
+ * Adds a filtered scan path that combines `plain`, the path for a vector index alone, with some
+ * bitmaps. Does nothing if path_use() forbids the index. Removes the index's plain paths:
  * they have no advantage, because a filtered scan builds its bitmap only on demand.
  */
 static void
-add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const List *bitmaps)
+add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const Bitmaps *bitmaps)
 {
 	CustomPath *path = makeNode(CustomPath);
 	PathUse use = path_use(root, plain);
-	List *guards = NIL;
-	const BitmapChoice *usual;
+	List *inputs = list_copy(bitmaps->optional);
 	ListCell *cell;
 
 	Assert(list_length(plain->indexorderbys) == 1);
 	if (use == PATH_NEVER)
 		return;
-	foreach (cell, bitmaps)
-	{
-		const BitmapChoice *bitmap = lfirst(cell);
-
+	if (bitmaps->always != NIL)
+		inputs = lappend(inputs, list_length(bitmaps->always) > 1
+									 ? (Path *) create_bitmap_and_path(root, rel, bitmaps->always)
+									 : linitial(bitmaps->always));
+	foreach (cell, inputs)
 		path->custom_paths = lappend(
-			path->custom_paths, create_bitmap_heap_path(root, rel, bitmap->path, NULL, 1.0, 0));
-		if (bitmap->guard != NULL)
-			guards = lappend(guards, bitmap->guard);
-	}
+			path->custom_paths, create_bitmap_heap_path(root, rel, lfirst(cell), NULL, 1.0, 0));
 	path->path.pathtype = T_CustomScan;
 	path->path.parent = rel;
 	path->path.pathtarget = rel->reltarget;
 	path->path.rows = rel->rows;
 	path->path.pathkeys = plain->path.pathkeys;
-	usual = list_nth(bitmaps, Min(list_length(guards), list_length(bitmaps) - 1));
-	filtered_cost(root, plain, usual->path, use, &path->path);
+	filtered_cost(root, plain, bitmaps->usual, use, &path->path);
 	/*
 	 * hnswc.filtered_scan = force makes the planner choose this path, by a cost of 0. That is not
 	 * done if the vector index may miss rows that the query needs (use != PATH_FREE).
@@ -333,7 +311,8 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const Li
 	if (hnsw_filtered_scan == FILTERED_SCAN_FORCE && use == PATH_FREE)
 		path->path.startup_cost = path->path.total_cost = 0;
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
-	path->custom_private = list_make3(linitial(plain->indexorderbys), plain->indexinfo, guards);
+	path->custom_private = list_make4(linitial(plain->indexorderbys), plain->indexinfo,
+									  bitmaps->guards, bitmaps->always);
 	path->methods = &filtered_path_methods;
 	path_remove_all(rel, plain->indexinfo);
 	add_path(rel, &path->path);
@@ -360,7 +339,7 @@ filtered_path_index(const Path *path, OpExpr **distance)
 void
 filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 {
-	List *bitmaps = NIL;
+	Bitmaps bitmaps = {0};
 	ListCell *cell;
 
 	/* enable_bitmapscan does not count: frameworks turn it off to get the vector index */
@@ -382,10 +361,10 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		plain = path_by_distance(root, rel, info);
 		if (plain == NULL || !path_may_read_rows(root, plain))
 			continue;
-		if (bitmaps == NIL)
+		if (bitmaps.usual == NULL)
 			bitmaps = find_bitmaps(root, rel);
-		if (bitmaps == NIL)
+		if (bitmaps.usual == NULL)
 			return;
-		add_filtered_path(root, rel, plain, bitmaps);
+		add_filtered_path(root, rel, plain, &bitmaps);
 	}
 }

@@ -2,17 +2,16 @@
  * filtered_scan.c: the executor node of a filtered scan.
  *
  * The node runs a scan of a vector index and gives it a RowFilter (scan/filter.h), through which
- * the index scan can request the TID set: the TIDs of the rows that pass the bitmap's conditions. A
- * child node then builds its bitmap, as for a bitmap heap scan, and the bitmap is copied to the TID
- * set. Children that are single btree scans are instead read directly and alternately, and the
- * first one to end supplies the TID set.
+ * the index scan can request the TIDs of the rows that pass a child's conditions. The child then
+ * builds its bitmap, as for a bitmap heap scan, or is read directly if it is a single btree scan.
+ * The TID set is the intersection of the children that have ended.
  *
- * Once the TID set is complete, the index scan returns only rows in it. Before that, or if the
- * bitmap is lossy, the index scan checks the bitmap's conditions on each row. Only rows that are
- * visible to the snapshot are returned, and the executor applies the remaining conditions.
+ * The index scan returns only rows in the TID set. It checks the conditions of the other children,
+ * and of lossy ones, on each row. Only rows that are visible to the snapshot are returned, and the
+ * executor applies the remaining conditions.
  *
- * A rescan restarts the index scan. The bitmap is built again only if the child's parameters have
- * changed. Backward scans and mark/restore are not supported.
+ * A rescan restarts the index scan. The TID set is kept unless a child's parameters have changed.
+ * Backward scans and mark/restore are not supported.
  *
  * Locks: the index is locked in the same mode as the table, until the transaction ends.
  */
@@ -37,18 +36,18 @@
 #include "optimizer/optimizer.h"
 #include "planner/filtered/filtered.h"
 #include "planner/rewrite/rewrite.h"
+#include "scan/executor_internals.h"
 #include "scan/filter.h"
+#include "scan/strategy.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/ruleutils.h"
 
-/* Number of TIDs that read_btrees() reads from one btree before it switches to the next. */
-#define ROWS_PER_TURN 128
-
 /* A child of the filtered scan: a bitmap plan that can supply the TIDs of matching rows. */
 typedef struct Child
 {
+	TidSource source; /* first: TidSource is cast to Child */
 	PlanState *plan;
 	/*
 	 * False if the bitmap is for a filter that the current parameter values turn off, such as `$1
@@ -60,7 +59,6 @@ typedef struct Child
 	 * all of them, so it is used only if a search finds too few rows.
 	 */
 	bool has_many_keys;
-	TidSet *rows;        /* the TIDs read from this child so far */
 	IndexScanDesc btree; /* direct scan of the child's btree; NULL until read_btree() opens it */
 } Child;
 
@@ -80,17 +78,10 @@ typedef struct FilteredScanState
 	List *guards;
 	Child *children;
 	int nchildren;
-	/* the first usable child, but not one with many keys if there are others; or NULL */
-	Child *first;
-	Child *whole; /* the child whose bitmap is built in full on request, or NULL */
-	double nkeys; /* if `whole` has many keys: how many of them have been counted */
+	double nkeys; /* how many keys of the access lists have been counted */
 	MemoryContext tid_set_cxt;
-	/*
-	 * Lets the vector index scan request the TIDs of matching rows from the bitmap plans in
-	 * `children`. filter.rows is NULL before the first scan, after changed parameters have made the
-	 * TIDs stale, and if the parameters turn off the filters of all bitmap plans.
-	 */
-	RowFilter filter;
+	RowFilter filter; /* lets the vector index scan request TIDs from `children` */
+	bool is_current;  /* `filter` has been set up for the present parameters */
 	/* For EXPLAIN: number of TIDs that the children have supplied, summed over all rescans. */
 	double rows;
 	int64 lossy; /* for EXPLAIN: number of lossy heap blocks in all bitmaps */
@@ -102,7 +93,6 @@ static TupleTableSlot *filtered_exec(CustomScanState *css);
 static void filtered_end(CustomScanState *css);
 static void filtered_rescan(CustomScanState *css);
 static void filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es);
-static void collect_rows(RowFilter *filter, IndexScanDesc scan, double most);
 
 const CustomScanMethods filtered_scan_methods = {
 	.CustomName = FILTERED_SCAN_NAME,
@@ -136,10 +126,7 @@ distance_of(const CustomScan *plan)
 	return linitial_node(OpExpr, plan->custom_exprs);
 }
 
-/*
- * Returns the WHERE conditions that the bitmap stands for, to recheck rows. Returns NIL if run-time
- * parameters decide which child bitmap plan applies; the node's qual then has all conditions.
- */
+/* Returns the WHERE conditions that the children without a guard stand for, to recheck rows. */
 static List *
 conditions_of(const CustomScan *plan)
 {
@@ -203,13 +190,15 @@ init_order(FilteredScanState *node)
 static TidSetOrigin
 origin_of(const Child *child)
 {
-	Oid method = IsA(child->plan, BitmapIndexScanState) && !child->has_many_keys
+	Oid method = IsA(child->plan, BitmapIndexScanState)
 					 ? ((BitmapIndexScanState *) child->plan)->biss_RelationDesc->rd_rel->relam
 					 : InvalidOid;
 
-	return method == BTREE_AM_OID  ? TIDS_FROM_BTREE
-		   : method == BRIN_AM_OID ? TIDS_FROM_RANGES
-								   : TIDS_FROM_BITMAP;
+	return child->has_many_keys     ? TIDS_FROM_KEYS
+		   : method == BTREE_AM_OID ? TIDS_FROM_BTREE
+		   : method == GIN_AM_OID   ? TIDS_FROM_GIN
+		   : method == BRIN_AM_OID  ? TIDS_FROM_RANGES
+									: TIDS_FROM_BITMAP;
 }
 
 static void
@@ -217,6 +206,7 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 {
 	FilteredScanState *node = (FilteredScanState *) css;
 	CustomScan *plan = filtered_node_plan(node);
+	List *conditions = conditions_of(plan);
 	ListCell *cell;
 
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
@@ -225,33 +215,43 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
 	node->children = palloc0(list_length(css->custom_ps) * sizeof(Child));
 	foreach (cell, css->custom_ps)
-		node->children[node->nchildren++].plan = lfirst(cell);
+	{
+		Child *child = &node->children[node->nchildren];
+		int n = (int) list_nth_oid(plan->custom_private, 2 + node->nchildren++);
+
+		child->plan = lfirst(cell);
+		child->source.conditions =
+			ExecInitQual(list_truncate(list_copy(conditions), n), &css->ss.ps);
+		if (n > 0)
+			node->filter.conditions = lappend(node->filter.conditions, child->source.conditions);
+		conditions = list_copy_tail(conditions, n);
+	}
 	node->guards = ExecInitExprList(lthird(plan->custom_exprs), &css->ss.ps);
-	node->filter.conditions = ExecInitQual(conditions_of(plan), &css->ss.ps);
 	if (eflags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
 	node->index =
 		index_open(index_of(plan), exec_rt_fetch(plan->scan.scanrelid, estate)->rellockmode);
 	init_order(node);
 	node->filter.node = &css->ss.ps;
+	node->filter.table_rows = Max(lsecond_oid(plan->custom_private), 1);
 	node->tid_set_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw filtered scan", ALLOCSET_DEFAULT_SIZES);
 }
 
 /*
- * Adds TIDs from a child's btree to child->rows, until that TID set has more than `most` rows.
- * Returns true if the btree scan has ended; otherwise the next call continues it. The child, a
- * Bitmap Index Scan, only supplies the index and the scan keys: unlike building its bitmap, a
- * direct scan can pause, is never lossy, and needs no sort.
+ * Adds TIDs from a child's btree to its TID set, until their cost exceeds `budget`. Returns true if
+ * the btree scan has ended; otherwise the next call continues it. The child, a Bitmap Index Scan,
+ * only supplies the index and the scan keys: unlike building its bitmap, a direct scan can pause,
+ * is never lossy, and needs no sort.
  */
 static bool
-read_btree(FilteredScanState *node, Child *child, double most)
+read_btree(FilteredScanState *node, Child *child, double budget)
 {
 	PlanState *plan = child->plan;
 	BitmapIndexScanState *keys = (BitmapIndexScanState *) plan;
-	TidSet *rows = child->rows;
-	int64 before = rows->nrows;
-	ItemPointer tid;
+	TidSource *source = &child->source;
+	int64 before = source->rows->nrows;
+	double cost = 1;
 
 	if (before == 0)
 	{
@@ -264,38 +264,15 @@ read_btree(FilteredScanState *node, Child *child, double most)
 	}
 	if (plan->instrument != NULL)
 		InstrStartNode(plan->instrument);
-	while (rows->nrows <= most &&
-		   (tid = index_getnext_tid(child->btree, ForwardScanDirection)) != NULL)
-		tidset_add(rows, tid);
+	while (source->cost <= budget && (cost = internals_read_btree(child->btree, source->rows)) > 0)
+		source->cost += cost + COST_OF_BUFFER;
 	if (plan->instrument != NULL)
-		InstrStopNode(plan->instrument, (double) (rows->nrows - before));
-	return rows->nrows <= most;
-}
-
-/*
- * Finds the btree with the fewest matching rows, among the child plans whose conditions apply.
- * Reads the btrees alternately, until one ends or each has returned more than `most` TIDs. If one
- * ends, stores its TIDs in node->filter.rows, to restrict the vector search, and returns true. Any
- * one btree is enough, because each returns a superset of the rows that pass WHERE.
- */
-static bool
-read_btrees(FilteredScanState *node, double most)
-{
-	while (node->first->rows->nrows <= most)
-	{
-		double turn = Min(node->first->rows->nrows + ROWS_PER_TURN, most);
-
-		for (Child *child = node->first; child < node->children + node->nchildren; child++)
-			if (child->is_usable && origin_of(child) == TIDS_FROM_BTREE &&
-				read_btree(node, child, turn))
-			{
-				node->filter.rows = child->rows;
-				node->filter.expected = child->plan->plan->plan_rows;
-				node->rows += (double) child->rows->nrows;
-				return true;
-			}
-	}
-	return false;
+		InstrStopNode(plan->instrument, (double) (source->rows->nrows - before));
+	/* an estimate that the rows have refuted gives way to twice their number */
+	if (source->rows->nrows >= source->fraction * node->filter.table_rows)
+		source->fraction = Min(2 * source->rows->nrows / node->filter.table_rows, 1);
+	node->rows += cost == 0 ? (double) source->rows->nrows : 0;
+	return cost == 0;
 }
 
 /* Runs a child's bitmap plan, and copies the bitmap to the child's TID set. */
@@ -306,10 +283,13 @@ read_bitmap(FilteredScanState *node, Child *child)
 	int rows_per_page = table->relpages > 0 && table->reltuples > 0
 							? (int) Min(ceil(table->reltuples / table->relpages), TBM_MAX_ROWS)
 							: TBM_MAX_ROWS;
-	Node *bitmap = MultiExecProcNode(child->plan);
+	Node *bitmap;
 	OffsetNumber offsets[TBM_MAX_ROWS];
 	BitmapPages pages;
 
+	/* the executor would restart only a child whose own parameters have changed */
+	ExecReScan(child->plan);
+	bitmap = MultiExecProcNode(child->plan);
 	if (bitmap == NULL || !IsA(bitmap, TIDBitmap))
 		elog(ERROR, "unrecognized result from subplan");
 	BITMAP_BEGIN(&pages, (TIDBitmap *) bitmap);
@@ -319,51 +299,45 @@ read_bitmap(FilteredScanState *node, Child *child)
 		bool is_lossy = n < 0;
 
 		if (is_lossy)
-			tidset_add_page(child->rows, BITMAP_BLOCK(&pages), TBM_MAX_ROWS, rows_per_page);
+			tidset_add_page(child->source.rows, BITMAP_BLOCK(&pages), TBM_MAX_ROWS, rows_per_page);
 		for (int i = 0; i < n; i++)
 		{
 			ItemPointerData tid;
 
 			ItemPointerSet(&tid, BITMAP_BLOCK(&pages), offsets[i]);
-			tidset_add(child->rows, &tid);
+			tidset_add(child->source.rows, &tid);
 		}
-		child->rows->recheck |= BITMAP_RECHECK(&pages);
+		child->source.rows->recheck |= BITMAP_RECHECK(&pages);
 		node->lossy += is_lossy;
 		node->rows += Max(n, 0);
 		CHECK_FOR_INTERRUPTS();
 	}
 	BITMAP_END(&pages);
 	tbm_free((TIDBitmap *) bitmap);
-	node->filter.rows = child->rows;
-	node->filter.expected = child->plan->plan->plan_rows;
 }
 
-/*
- * The RowFilter.collect callback, by which the vector index scan requests the TIDs of matching
- * rows. Btrees pause after more than `most` TIDs; any other bitmap is built in full. Sets
- * filter->is_complete if filter->rows then has all TIDs.
- */
+/* The RowFilter.collect callback. */
 static void
-collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
+collect_rows(RowFilter *filter, TidSource *source, double budget)
 {
 	FilteredScanState *node = (FilteredScanState *) filter->node;
 	MemoryContext old = MemoryContextSwitchTo(node->css.ss.ps.state->es_query_cxt);
-	bool is_complete = true;
+	bool has_ended =
+		source->origin != TIDS_FROM_BTREE || read_btree(node, (Child *) source, budget);
 
-	if (!isinf(most) || node->whole == NULL)
-		is_complete = read_btrees(node, most);
-	else
-	{
-		/*
-		 * With guards, a rescan may switch back to a child that has already run. Rescan that child
-		 * explicitly, because the executor does so only if the child's own parameters have changed.
-		 */
-		if (node->guards != NIL)
-			ExecReScan(node->whole->plan);
-		read_bitmap(node, node->whole);
-	}
+	if (source->origin != TIDS_FROM_BTREE)
+		read_bitmap(node, (Child *) source);
 	MemoryContextSwitchTo(old);
-	filter->is_complete = is_complete;
+	if (!has_ended)
+		return;
+	filter->unread = list_delete_ptr(filter->unread, source);
+	if (!source->rows->recheck)
+		filter->unproven = list_delete_ptr(filter->unproven, source->conditions);
+	if (filter->rows == NULL)
+		filter->rows = source->rows;
+	else
+		tidset_intersect(filter->rows, source->rows);
+	filter->rows->recheck = filter->unproven != NIL;
 }
 
 /* The RowFilter.count_keys callback. */
@@ -402,42 +376,40 @@ test_guards(FilteredScanState *node)
 }
 
 /*
- * Discards the TIDs collected from the child bitmap plans, and sets node->filter up to collect them
- * again on demand. Row count and cost are estimated from the first usable child. If there is none,
- * the vector index is searched without a bitmap.
+ * Discards the TIDs collected from the children, and sets node->filter up to collect them again on
+ * demand. If no child is usable, the vector index is searched without a bitmap.
  */
 static void
 reset_filter(FilteredScanState *node)
 {
-	Child *many_keys = NULL;
+	RowFilter *filter = &node->filter;
+	MemoryContext old = MemoryContextSwitchTo(node->tid_set_cxt);
 
 	MemoryContextReset(node->tid_set_cxt);
-	node->first = NULL;
-	for (Child *child = node->children + node->nchildren; child-- > node->children;)
+	filter->unread = NIL;
+	filter->planned = filter->table_rows;
+	for (Child *child = node->children; child < node->children + node->nchildren; child++)
 	{
-		child->rows = tidset_create(node->tid_set_cxt);
-		if (child->has_many_keys)
-			many_keys = child;
-		else if (child->is_usable)
-			node->first = child;
+		const Plan *plan = child->plan->plan;
+		TidSource *source = &child->source;
+
+		if (!child->is_usable)
+			continue;
+		*source = (TidSource){origin_of(child), source->conditions};
+		source->fraction = source->planned = Min(Max(plan->plan_rows, 1) / filter->table_rows, 1);
+		if (source->origin != TIDS_FROM_BTREE)
+			source->cost = plan->total_cost / Max(cpu_tuple_cost, DBL_MIN);
+		source->rows = tidset_create(node->tid_set_cxt);
+		filter->unread = lappend(filter->unread, source);
+		filter->planned *= source->planned;
 	}
-	if (node->first == NULL)
-		node->first = many_keys;
-	node->filter.is_complete = false;
-	node->filter.rows = NULL;
-	node->filter.collect = NULL;
-	if (node->first == NULL)
-		return;
-	node->filter.rows = node->first->rows;
-	node->filter.collect = collect_rows;
-	node->filter.origin = origin_of(node->first);
-	node->filter.expected = node->first->plan->plan->plan_rows;
-	node->whole = node->filter.origin == TIDS_FROM_BTREE ? many_keys : node->first;
-	node->filter.count_keys = node->whole != NULL && node->whole->has_many_keys ? count_keys : NULL;
+	filter->rows = NULL;
+	filter->unproven = list_copy(filter->conditions);
+	filter->collect = filter->unread != NIL ? collect_rows : NULL;
+	filter->count_keys = count_keys;
 	node->nkeys = 0;
-	if (node->whole != NULL)
-		node->filter.collect_cost =
-			node->whole->plan->plan->total_cost / Max(cpu_tuple_cost, DBL_MIN);
+	node->is_current = true;
+	MemoryContextSwitchTo(old);
 }
 
 /* Starts or restarts the index scan, with the current value of the vector to search for. */
@@ -464,7 +436,7 @@ start_scan(FilteredScanState *node)
 	MemoryContextSwitchTo(old);
 	if (node->scan == NULL)
 		node->scan = INDEX_BEGINSCAN(&node->css.ss, node->index, estate->es_snapshot, 0, 1);
-	if (test_guards(node) || node->filter.rows == NULL)
+	if (test_guards(node) || !node->is_current)
 		reset_filter(node);
 	scan_set_filter(node->scan, &node->filter);
 	index_rescan(node->scan, NULL, 0, &node->order, 1);
@@ -490,8 +462,13 @@ filtered_next(ScanState *ss)
 static bool
 filtered_recheck(ScanState *ss, TupleTableSlot *slot)
 {
+	ListCell *cell;
+
 	ss->ps.ps_ExprContext->ecxt_scantuple = slot;
-	return ExecQualAndReset(((FilteredScanState *) ss)->filter.conditions, ss->ps.ps_ExprContext);
+	foreach (cell, ((FilteredScanState *) ss)->filter.conditions)
+		if (!ExecQualAndReset(lfirst(cell), ss->ps.ps_ExprContext))
+			return false;
+	return true;
 }
 
 static TupleTableSlot *
@@ -534,7 +511,7 @@ filtered_rescan(CustomScanState *css)
 	 */
 	for (int i = 0; i < node->nchildren; i++)
 		if (node->children[i].is_usable && node->children[i].plan->chgParam != NULL)
-			node->filter.rows = NULL;
+			node->is_current = false;
 	node->started = false;
 	ExecScanReScan(&css->ss);
 }

@@ -23,8 +23,8 @@
 
 /*
  * The pre-filter subplan may resume whenever the work of the vector search has grown by this
- * factor. It may also resume each time before the scan searches the index for another batch of
- * candidates.
+ * factor, or the expected cost of the steps that the scans have announced. Each turn walks the
+ * plans of all partitions, so there must not be one for each.
  */
 #define TURN_GROWTH 1.25
 
@@ -44,6 +44,8 @@ typedef struct JoinCounts
 	double nwaiting;
 	double work;         /* cost of the scans, and of the buffers that the joins have read */
 	double next_turn;    /* the value of `work` at which the pre-filter subplan may resume */
+	double steps;        /* expected cost of all steps that the scans have announced */
+	double next_steps;   /* the value of `steps` at which it may resume */
 	double earlier_cost; /* cost of the rows that the joins had processed before this rescan */
 } JoinCounts;
 
@@ -124,7 +126,8 @@ take_turn(JoinNode *node, ScanReport report)
 	double weight = Min(1 / node->filter.selectivity, MAX_ESTIMATE_WEIGHT);
 	double work = counts->work + join_cost_of_rows(node->input) - counts->earlier_cost;
 	SearchProgress search = {
-		.work = work + report.next_step,
+		/* below a Merge Append, all partitions are searched before one reports its work */
+		.work = work + (counts->ntested > 0 ? report.next_step : counts->steps),
 		.selectivity = (passed + node->filter.selectivity * weight) /
 					   (counts->ntested + counts->nwaiting + weight),
 		.is_observed = counts->ntested > 0,
@@ -132,6 +135,8 @@ take_turn(JoinNode *node, ScanReport report)
 		.has_rows = passed > 0,
 	};
 
+	counts->next_turn = counts->work * TURN_GROWTH;
+	counts->next_steps = counts->steps * TURN_GROWTH;
 	/*
 	 * Collecting the TIDs of the rows that pass the joins saves nothing if nearly all pass. But if
 	 * the planner expects more joined rows than the table has, rows have several join partners, and
@@ -147,13 +152,12 @@ take_turn(JoinNode *node, ScanReport report)
 					   (counts->ntested + MAX_ESTIMATE_WEIGHT);
 	join_prefilter_run(&node->prefilter, &search);
 	node->nprefiltered += node->prefilter.is_complete;
-	counts->next_turn = counts->work * TURN_GROWTH;
 }
 
 /*
- * Implements JoinFilter.report: adds up a vector scan's work. If the scan is about to search for
- * another batch of candidates, or the work has grown by the factor TURN_GROWTH, lets the pre-filter
- * subplan take a turn. Returns the TID set for `table` once the subplan has ended, otherwise NULL.
+ * Implements JoinFilter.report: adds up a vector scan's work. If that has grown by the factor
+ * TURN_GROWTH, lets the pre-filter subplan take a turn. Returns the TID set for `table` once the
+ * subplan has ended, otherwise NULL.
  */
 static const TidSet *
 receive_report(JoinFilter *filter, ScanReport report, PageReader *table)
@@ -162,11 +166,12 @@ receive_report(JoinFilter *filter, ScanReport report, PageReader *table)
 
 	node->counts.ntested += report.nrows;
 	node->counts.work += report.work;
+	node->counts.steps += report.next_step;
 	/* table->rel is set only for heap tables; scans of other tables cannot use a TID set */
 	if (table->rel == NULL)
 		return NULL;
-	if (!node->prefilter.is_complete &&
-		(report.next_step > 0 || node->counts.work >= node->counts.next_turn))
+	if (!node->prefilter.is_complete && (node->counts.steps > node->counts.next_steps ||
+										 node->counts.work > node->counts.next_turn))
 		take_turn(node, report);
 	return node->prefilter.is_complete ? join_prefilter_tids(&node->prefilter, table) : NULL;
 }

@@ -354,6 +354,33 @@ scale_whole_scans(const PlannerInfo *root, const RelOptInfo *searched, double fa
 }
 
 /*
+ * Leaves each joined table that has conditions only its cheapest scan, and its lookups. add_path()
+ * compares costs fuzzily, so those of the joins would hide the difference, and a sequential scan
+ * would win by its startup cost.
+ */
+static void
+keep_cheapest_scans(Replan *replan, const RelOptInfo *searched)
+{
+	ListCell *table;
+	ListCell *cell;
+
+	foreach (table, replan->root->initial_rels)
+	{
+		RelOptInfo *rel = lfirst(table);
+
+		if (rel == searched || rel->baserestrictinfo == NIL)
+			continue;
+		replan_save(replan, rel);
+		rel->pathlist = list_copy(rel->pathlist);
+		foreach (cell, rel->pathlist)
+			if (lfirst(cell) != rel->cheapest_total_path &&
+				((Path *) lfirst(cell))->param_info == NULL)
+				rel->pathlist = foreach_delete_current(rel->pathlist, cell);
+		set_cheapest(rel);
+	}
+}
+
+/*
  * Returns the path of a pre-filter subplan without its topmost nested loops whose inner index scans
  * each read LONG_LOOKUP_ROWS rows or more. The subplan may then also return rows that these joins
  * would drop. The result stays correct, because the rows that the vector scan returns still go
@@ -441,6 +468,7 @@ prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fet
 	 */
 	copy = table->cheapest_total_path->parent;
 	set_parent(table->pathlist, table);
+	keep_cheapest_scans(&replan, table);
 	scale_whole_scans(root, table, WHOLE_JOINED_FACTOR);
 	(void) replan_joins(&replan);
 	scale_whole_scans(root, table, 1 / WHOLE_JOINED_FACTOR);

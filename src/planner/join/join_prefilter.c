@@ -18,6 +18,7 @@
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "planner/join/join.h"
+#include "scan/executor_internals.h"
 #include "scan/strategy.h"
 #include "storage/bufmgr.h"
 #include "utils/memutils.h"
@@ -49,7 +50,7 @@
  * Expected cost of collecting one TID, including its share of the joins, in visited graph nodes: if
  * read_btree() takes it directly from a btree, and if read_rows() gets it from the executor.
  */
-#define COST_OF_KEY_ROW 1.5
+#define COST_OF_KEY_ROW 2.2
 #define COST_OF_JOINED_ROW 5.0
 /* Number of rows or buffers that the pre-filter subplan reads between checks of its budget. */
 #define ROWS_PER_COUNT 32
@@ -290,7 +291,7 @@ look_up_next_key(Prefilter *prefilter)
 }
 
 /*
- * Adds up to ROWS_PER_COUNT TIDs directly from the inner btree of a subplan for which
+ * Adds the next few TIDs directly from the inner btree of a subplan for which
  * ends_with_btree() is true. Does not visit the heap: dead rows in the TID set are harmless,
  * because the vector scan checks visibility. That makes a search twice as fast if 1 % of the rows
  * pass.
@@ -300,29 +301,28 @@ read_btree(Prefilter *prefilter)
 {
 	ScanState *inner = (ScanState *) innerPlanState(prefilter->plan);
 	TableRows *found = rows_of(prefilter, RelationGetRelid(inner->ss_currentRelation));
-	int n = 0;
+	double end = cost_of_buffers() + ROWS_PER_COUNT * COST_OF_BUFFER;
+	double n = -(double) found->rows->nrows;
 
 	if (prefilter->plan->chgParam != NULL)
 		ExecReScan(prefilter->plan);
 	InstrStartNode(prefilter->plan->instrument);
-	for (int i = 0; i < ROWS_PER_COUNT; i++)
+	for (int i = 0; i < ROWS_PER_COUNT && cost_of_buffers() < end; i++)
 	{
-		ItemPointer tid =
-			prefilter->has_key ? index_getnext_tid(prefilter->btree, ForwardScanDirection) : NULL;
+		double cost = prefilter->has_key ? internals_read_btree(prefilter->btree, found->rows) : 0;
 
-		n += tid != NULL;
-		if (tid != NULL)
-			tidset_add(found->rows, tid);
-		else if (!(prefilter->has_key = look_up_next_key(prefilter)))
+		prefilter->work += cost > 0 ? cost : COST_OF_KEY;
+		if (cost == 0 && !(prefilter->has_key = look_up_next_key(prefilter)))
 			break;
+		end -= cost;
 	}
+	n += (double) found->rows->nrows;
 	InstrStopNode(prefilter->plan->instrument, n);
 	InstrStartNode(inner->ps.instrument);
 	InstrStopNode(inner->ps.instrument, n);
 	found->has_hot_roots = true;
 	prefilter->is_complete = !prefilter->has_key;
 	prefilter->nrows += n;
-	prefilter->work += n * COST_OF_BTREE_ROW;
 }
 
 /* Runs the pre-filter subplan until it ends, or its cost over all calls reaches `budget`. */
@@ -370,15 +370,37 @@ check_required_inputs(Prefilter *prefilter, double selectivity, double budget)
 	MemoryContextSwitchTo(old);
 }
 
+/*
+ * Returns how many times more rows than expected the bitmap has that drives a subplan; 1 if it has
+ * none, or has not started. A generic plan expects the same number for every tenant.
+ */
+static double
+error_of_estimate(const PlanState *plan)
+{
+	while (outerPlanState(plan) != NULL)
+		plan = outerPlanState(plan);
+	return IsA(plan, BitmapIndexScanState) && plan->instrument->running
+			   ? Max(plan->instrument->tuplecount, 1) / Max(plan->plan->plan_rows, 1)
+			   : 1;
+}
+
 void
 join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 {
 	double selectivity = search->is_observed ? search->selectivity : 1;
 	double blocking = join_blocking_cost(prefilter->plan, selectivity);
 	double row_cost = ends_with_btree(prefilter->plan) ? COST_OF_KEY_ROW : COST_OF_JOINED_ROW;
-	double expected = blocking + search->selectivity * search->table_rows * row_cost;
+	double error = 1;
+	double expected;
 	double budget;
 
+	/* like the sources of a filter, the subplan gets a fixed share whatever the estimate is */
+	if (!search->is_observed && blocking == 0)
+	{
+		read_until(prefilter, MIN_TID_SET_SHARE * search->work);
+		error = error_of_estimate(prefilter->plan);
+	}
+	expected = blocking + error * search->selectivity * search->table_rows * row_cost;
 	/*
 	 * Decide how much work the subplan may do in total. It gets only a small fraction of the vector
 	 * search's work if its remaining cost exceeds both what it would save and what the search has
@@ -386,7 +408,7 @@ join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 	 * as it has done.
 	 */
 	if (Max(expected - prefilter->work, prefilter->work) >
-		Max(SAVED_SHARE * search->remaining, search->work))
+		Max(SAVED_SHARE * search->remaining / error, search->work))
 		budget = MIN_TID_SET_SHARE * search->work;
 	else if (prefilter->nrows > LARGE_TID_SET * search->table_rows)
 		budget = LARGE_TID_SET_SHARE * search->work;

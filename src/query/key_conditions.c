@@ -1,0 +1,170 @@
+/*
+ * key_conditions.c: the conditions that select values of a key column; see key_conditions.h.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "executor/executor.h"
+#include "index/column/element.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "query/expression.h"
+#include "query/key_conditions.h"
+#include "rewrite/rewriteManip.h"
+#include "utils/array.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+Node *
+key_expression(Relation index, int column)
+{
+	const int16 *numbers = index->rd_index->indkey.values;
+	int before = 0; /* expressions before this one */
+	Oid type;
+	int32 typmod;
+	Oid collation;
+
+	for (int i = 0; i < column; i++)
+		before += numbers[i] == 0;
+	if (numbers[column] == 0)
+		return list_nth(RelationGetIndexExpressions(index), before);
+	get_atttypetypmodcoll(index->rd_index->indrelid, numbers[column], &type, &typmod, &collation);
+	return (Node *) makeVar(1, numbers[column], type, typmod, collation, 0);
+}
+
+static Node *
+without_relabeling(Node *expr)
+{
+	while (IsA(expr, RelabelType))
+		expr = (Node *) ((RelabelType *) expr)->arg;
+	return expr;
+}
+
+/* An IsColumn callback. */
+static bool
+is_key(Node *expr, void *key)
+{
+	return equal(without_relabeling(expr), without_relabeling(key));
+}
+
+/* Returns true if an equality has the same results with an index's collation as with its own. */
+static bool
+suits_collation(const Comparison *equality, Oid collation)
+{
+	return !OidIsValid(collation) || equality->collation == collation ||
+		   (equality->opno < FirstUnpinnedObjectId && OidIsValid(equality->collation) &&
+			get_collation_isdeterministic(equality->collation) &&
+			get_collation_isdeterministic(collation));
+}
+
+bool
+key_is_fixed(Node *condition, Node *key, Oid family, Oid collation, Comparison *found)
+{
+	*found = (Comparison){0};
+	if (IsA(condition, NullTest))
+		return ((NullTest *) condition)->nulltesttype == IS_NULL &&
+			   is_key((Node *) ((NullTest *) condition)->arg, key);
+	return comparison_find(condition, is_key, key, found) && !found->needs_all &&
+		   !contain_vars_of_level(found->value, 0) && !expr_is_volatile(found->value) &&
+		   get_op_opfamily_strategy(found->opno, family) == HNSWC_EQUAL_STRATEGY &&
+		   suits_collation(found, collation);
+}
+
+/*
+ * Adds an arm of an OR to a key union. Returns false if it does not belong there. The filter might
+ * not reach the values after the first, so these must not raise an error or run a subquery.
+ */
+static bool
+add_arm(KeyUnion *keys, Node *arm, Node *key, Relation index)
+{
+	Comparison *found = palloc(sizeof(Comparison));
+
+	if (!key_is_fixed(arm, key, index->rd_opfamily[keys->column],
+					  index->rd_indcollation[keys->column], found))
+		return false;
+	keys->has_null |= found->value == NULL;
+	if (found->value == NULL)
+		return true;
+	keys->comparisons = lappend(keys->comparisons, found);
+	return list_length(keys->comparisons) == 1 ||
+		   (found->opno == ((Comparison *) linitial(keys->comparisons))->opno &&
+			!expr_may_fail(found->value, NULL) && !expr_has_param(found->value, PARAM_EXEC));
+}
+
+KeyUnion *
+key_union_find(Node *condition, Relation index, Index table)
+{
+	for (int column = 0; is_orclause(condition) && column < element_column(index); column++)
+	{
+		KeyUnion keys = {column};
+		Node *key = key_expression(index, column);
+		bool fits = true;
+		ListCell *cell;
+
+		ChangeVarNodes(key, 1, (int) table, 0);
+		foreach (cell, ((BoolExpr *) condition)->args)
+			fits = fits && add_arm(&keys, lfirst(cell), key, index);
+		if (fits && keys.comparisons != NIL)
+			return memcpy(palloc(sizeof(KeyUnion)), &keys, sizeof(KeyUnion));
+	}
+	return NULL;
+}
+
+List *
+key_unions_open(PlanState *node, Relation index)
+{
+	List *unions = NIL;
+	ListCell *cell;
+	ListCell *arm;
+
+	foreach (cell, node != NULL ? node->plan->qual : NIL)
+	{
+		KeyUnion *keys = key_union_find(lfirst(cell), index, ((Scan *) node->plan)->scanrelid);
+
+		if (keys == NULL)
+			continue;
+		foreach (arm, keys->comparisons)
+			keys->states = lappend(
+				keys->states, ExecInitExpr((Expr *) ((Comparison *) lfirst(arm))->value, node));
+		unions = lappend(unions, keys);
+	}
+	return unions;
+}
+
+ScanKeyData
+key_union_evaluate(const KeyUnion *keys, PlanState *node)
+{
+	const Comparison *first = linitial(keys->comparisons);
+	ArrayBuildState *values;
+	ScanKeyData key;
+	Oid column_type;
+	Oid type;
+	ListCell *arm;
+	ListCell *state;
+
+	op_input_types(first->opno, &column_type, &type);
+	/* the operator of an enum accepts any enum */
+	values = initArrayResult(IsPolymorphicType(type) ? getBaseType(exprType(first->column)) : type,
+							 CurrentMemoryContext, false);
+	forboth(arm, keys->comparisons, state, keys->states)
+	{
+		bool isnull;
+		Datum value = ExecEvalExprSwitchContext(lfirst(state), node->ps_ExprContext, &isnull);
+		ArrayIterator elements;
+
+		if (isnull || !((Comparison *) lfirst(arm))->is_array)
+		{
+			accumArrayResult(values, value, isnull, values->element_type, CurrentMemoryContext);
+			continue;
+		}
+		elements = array_create_iterator(DatumGetArrayTypeP(value), 0, NULL);
+		while (array_iterate(elements, &value, &isnull))
+			accumArrayResult(values, value, isnull, values->element_type, CurrentMemoryContext);
+	}
+	ScanKeyEntryInitialize(&key, SK_SEARCHARRAY | (keys->has_null ? SK_SEARCHNULL : 0),
+						   (AttrNumber) (keys->column + 1), HNSWC_EQUAL_STRATEGY, type,
+						   first->collation, get_opcode(first->opno),
+						   makeArrayResult(values, CurrentMemoryContext));
+	return key;
+}
