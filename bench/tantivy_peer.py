@@ -48,15 +48,17 @@ def build(directory, texts, analyzer):
 
 
 def serve(index, queries, k):
-    """Runs commands. Each search parses its query, and ranks the rows that have any of its words.
-    It does not count these rows, so that Tantivy can skip those with low scores."""
+    """Runs commands. Each search parses its query, and ranks the rows that have any of its words,
+    or all of them if it begins with "+". It does not count these rows, so that Tantivy can skip
+    those with low scores."""
     searcher = index.searcher()
     for line in sys.stdin:
         _, first, count, seconds = line.split()
         end, results = time.perf_counter() + float(seconds), []
         for i in range(int(first), int(first) + int(count)):
             start = time.perf_counter_ns()
-            query = index.parse_query(queries[i % len(queries)], ["body"])
+            text, needs_all = queries[i % len(queries)]
+            query = index.parse_query(text, ["body"], conjunction_by_default=needs_all)
             hits = searcher.search(query, k, count=False).hits
             results.append([time.perf_counter_ns() - start, *(address.doc for _, address in hits)])
             if time.perf_counter() >= end:
@@ -68,7 +70,7 @@ def main(texts_file, queries_file, k, directory, stop_words_file=None):
     analyzer = text_analyzer(stop_words_file)
     # Punctuation and capitals could be operators of the query language. Queries that have only
     # stop words are left out, as they are for the other sides.
-    queries = [re.sub(r"[\W_]+", " ", query.lower())
+    queries = [(re.sub(r"[\W_]+", " ", query.lower()), query.startswith("+"))
                for query in Path(queries_file).read_text().splitlines() if analyzer.analyze(query)]
     serve(build(directory, Path(texts_file).read_text().splitlines(), analyzer), queries, int(k))
 

@@ -75,3 +75,5 @@ CREATE OPERATOR ?| (LEFTARG = tsvector, RIGHTARG = bm25_weights, FUNCTION = tsve
 COMMENT ON OPERATOR ?| (tsvector, bm25_weights) IS 'has any of the lexemes; for index scans';
 
 ALTER OPERATOR FAMILY tsvector_bm25_ops USING inverted ADD OPERATOR 7 ?| (tsvector, bm25_weights);
+ALTER OPERATOR FAMILY tsvector_bm25_ops USING inverted
+	ADD OPERATOR 8 pg_catalog.@@ (tsvector, tsquery);

@@ -1,3 +1,4 @@
 \echo Use "ALTER EXTENSION hnswc UPDATE" to load this file. \quit
 
--- No object changes.
+ALTER OPERATOR FAMILY tsvector_bm25_ops USING inverted
+	ADD OPERATOR 8 pg_catalog.@@ (tsvector, tsquery);

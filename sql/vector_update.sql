@@ -34,4 +34,10 @@ include sql/hnswc--1.1.0--1.2.0.sql
 	THEN
 include sql/hnswc--1.2.0--1.3.0.sql
 	END IF;
+	IF NOT EXISTS (SELECT FROM pg_catalog.pg_amop a, pg_catalog.pg_opfamily f
+		WHERE f.oid = amopfamily AND opfname = 'tsvector_bm25_ops'::pg_catalog.name
+			AND amopstrategy = 8::pg_catalog.int2)
+	THEN
+include sql/hnswc--1.3.0--1.4.0.sql
+	END IF;
 END $update$;

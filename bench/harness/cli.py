@@ -175,8 +175,8 @@ def create_parser():
                              libraries=("tantivy",), sides=("hnswc,inverted",))
     option = add_timing(sparse, 5, None, None)
     option("--work", nargs="+", default=["search"], help="default: %(default)s",
-           choices=("search", "filters", "matches", "counts", "prefixes", "build", "replace",
-                    "vacuum", "load", "inserts"))
+           choices=("search", "filters", "matches", "counts", "prefixes", "required", "build",
+                    "replace", "vacuum", "load", "inserts"))
     option("--exact-queries", type=COUNT, default=20,
            help="queries of each kind that also run without an index (default: %(default)s)")
     option("--language", choices=("english", "simple"), default="english",

@@ -7,6 +7,7 @@ import re
 from argparse import Namespace
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -145,8 +146,8 @@ def open_set(args):
     dimensions = 0 if has_texts else int(next(iter(kinds.values()))[0].rpartition("/")[2])
     data = SparseSet(Path(args.set).name, base, kinds, args.rows, dimensions, args.metric, args.k,
                      args.distance, args.language)
-    if not has_texts and {"counts", "prefixes"} & set(args.work):
-        raise Failure("the works `counts` and `prefixes` need a set of texts")
+    if not has_texts and {"counts", "prefixes", "required"} & set(args.work):
+        raise Failure("the works `counts`, `prefixes` and `required` need a set of texts")
     if has_texts:
         if "matches" in args.work:
             raise Failure("the work `matches` needs a set of sparse vectors")
@@ -176,6 +177,11 @@ def accuracy(side, exact, *search):
             "rows_read": None if None in reads else max(reads)}
 
 
+def settings_of(side: Postgres) -> dict | None:
+    """A side with key columns searches as one tenant, under a policy."""
+    return {"role": "searcher", "app.tenant": 0} if "keyed" in side.flags else None
+
+
 def compare(sides, args, kind, condition=None, with_unfiltered=False, libraries=()):
     """Returns the rows of a table for the sides and the libraries, and for the first side without
     its index."""
@@ -184,9 +190,8 @@ def compare(sides, args, kind, condition=None, with_unfiltered=False, libraries=
     search = number, condition, min(count, args.exact_queries)
 
     def client(side, where, settings=None):
-        if "keyed" in side.flags:
-            settings = {"role": "searcher", "app.tenant": 0}
-        return side.client(*sql.keywords(side.data, side.method, number, where), settings)
+        return side.client(*sql.keywords(side.data, side.method, number, where),
+                           settings_of(side) or settings)
 
     exact = [distances for distances, _ in first.db.distances(first.method, *search, exact=True)]
     points = [(side.label, client(side, condition, side.filter_settings(condition)), count,
@@ -252,6 +257,43 @@ def counts(sides: list[Postgres], args: Namespace) -> list[dict]:
 
 def prefixes(sides: list[Postgres], args: Namespace) -> list[dict]:
     return time_statements(sides, args, "prefix of three letters", sql.best_for_prefix)
+
+
+def required_texts(data: SparseSet, count: int) -> dict[str, list[str]]:
+    """Returns search texts by their kind. Their words are from the rows, and have six letters or
+    more, which few stop words have."""
+    generator = random.Random(1)
+    rows = [re.findall(r"\b[a-z]+\b", text) for text in itertools.islice(data.values(), 20_000)]
+    long = [[word for word in words if len(word) >= 6] for words in rows]
+    common = [word for word, _ in collections.Counter(itertools.chain(*long)).most_common(40)]
+    drawn = [words for words in long if len(words) >= 2][:count]
+    phrases = [f'"{first} {second}"' for words in rows for first, second in itertools.pairwise(words)
+               if min(len(first), len(second)) >= 6]
+    return {"two words": [" ".join(generator.sample(words, 2)) for words in drawn],
+            "two common words": [" ".join(generator.sample(common, 2)) for _ in drawn],
+            "a phrase": generator.sample(phrases, min(count, len(phrases)))}
+
+
+def required(sides: list[Postgres], libraries: list[Tantivy], args: Namespace) -> list[dict]:
+    """Tantivy's index has no positions, and its searches count nothing."""
+    data, rows = sides[0].data, []
+    for (kind, texts), is_total in itertools.product(required_texts(data, args.queries).items(),
+                                                     (False, True)):
+        workers = {side.label: side.client(*sql.with_all_words(data, side.method, texts, is_total),
+                                           settings_of(side)) for side in sides}
+        if not is_total and kind != "a phrase":
+            workers |= {library.label: library.start(data, [f"+{text}" for text in texts])
+                        for library in libraries}
+        for worker in workers.values():
+            worker.latencies(count=max(len(texts), 6))
+        times = alternate(list(workers.values()), args.rounds,
+                          partial(cpu_seconds, count=len(texts), seconds=NO_LIMIT), kind)
+        for side in (*sides, *libraries):
+            side.stop_workers()
+        rows += [{"side": label, "situation": "total" if is_total else "ranked", "query": kind,
+                  "cpu_us": 1e6 * np.median(seconds), **ratio(seconds, times[0])}
+                 for label, seconds in zip(workers, times)]
+    return rows
 
 
 def vacuum(sides: list[Postgres], args: Namespace) -> list[dict]:
@@ -367,8 +409,8 @@ def measure(data, sides, args):
     for side in sides:
         if side.method not in methods:
             raise Failure(f"{side.label}: {data.source} needs the index {' or '.join(methods)}")
-        if "keyed" in side.flags and set(args.work) - {"search", "build", "vacuum"}:
-            raise Failure(f"{side.label}: keyed is only for the works search, build and vacuum")
+        if "keyed" in side.flags and set(args.work) - {"search", "required", "build", "vacuum"}:
+            raise Failure(f"{side.label}: keyed is only for search, required, build and vacuum")
         if "untuned" not in side.flags:  # the dimensions say nothing about the size of a vector
             side.settings.setdefault("maintenance_work_mem",
                                      server.build_memory(replace(data, dimensions=1000)))
@@ -386,6 +428,8 @@ def measure(data, sides, args):
         tables |= {work.__name__: work(sides, args)
                    for work in (filters, matches, counts, prefixes, vacuum)
                    if work.__name__ in args.work}
+        if "required" in args.work:
+            tables["required"] = required(sides, libraries, args)
         if "replace" in args.work:
             tables["replace"] = [replace_rows(side) for side in sides]
         for side in sides:

@@ -199,6 +199,16 @@ def best_for_prefix(data: Any, method: str, count: int) -> tuple[str, str]:
             f"ORDER BY negative_score LIMIT {data.k}")
 
 
+def with_all_words(data: Any, method: str, texts: list[str], is_total: bool) -> tuple[str, str]:
+    """The best rows that have all words of a text, or their number."""
+    query = f"websearch_to_tsquery('{data.language}', $1)"
+    score = (f"-ts_rank(v, {query})" if method == "gin" else
+             f"v <#> bm25_query('items', '{data.language}', $1)")
+    return (f"SELECT unnest({quote(texts)}::text[])",
+            f"SELECT count(*)::int FROM items WHERE v @@ {query}" if is_total else
+            f"SELECT id FROM items WHERE v @@ {query} ORDER BY {score} LIMIT {data.k}")
+
+
 def shares_term(data):
     """The condition that a sparse vector has a term of the query."""
     return f"v {OPERATORS[data.metric]} $1 < {int(data.metric == 'cosine')}"

@@ -52,8 +52,9 @@ check_page(IndexCheck *check, BlockNumber block, PageKind kind)
 	PageHeader header = (PageHeader) check->page;
 
 	page_check_field(check->index, block, "pd_lower", header->pd_lower,
-					 page_is_words(kind) ? PAGE_STREAM_START + PAGE_STREAM_SIZE
-										 : SizeOfPageHeaderData,
+					 kind == PAGE_IMMUTABLE ? PAGE_STREAM_START
+					 : page_is_words(kind)  ? PAGE_STREAM_START + PAGE_STREAM_SIZE
+											: SizeOfPageHeaderData,
 					 header->pd_special);
 	page_check_field(check->index, block, "flags", page_tail(check->page)->flags, 0, 0);
 	check_unused(check, block, header->pd_lower, header->pd_special);

@@ -44,7 +44,7 @@ operator_fault(Form_pg_amop op)
 	const char *fault = NULL;
 
 	if (op->amopstrategy >= HNSWC_EQUAL_STRATEGY &&
-		op->amopstrategy <= (is_graph ? HNSWC_EQUAL_STRATEGY : HNSWC_MATCH_STRATEGY))
+		op->amopstrategy <= (is_graph ? HNSWC_EQUAL_STRATEGY : HNSWC_REQUIRE_STRATEGY))
 	{
 		if (op->amoppurpose != AMOP_SEARCH ||
 			!check_amop_signature(op->amopopr, BOOLOID, op->amoplefttype, op->amoprighttype))
@@ -58,9 +58,9 @@ operator_fault(Form_pg_amop op)
 		return NULL;
 	}
 	if (op->amopstrategy != HNSWC_DISTANCE_STRATEGY)
-		return is_graph
-				   ? "Valid strategy numbers are 1 (distance) and 2 (equality)."
-				   : "Valid strategy numbers are 1 (distance), 2 to 6 (comparisons) and 7 (match).";
+		return is_graph ? "Valid strategy numbers are 1 (distance) and 2 (equality)."
+						: "Valid strategy numbers are 1 (distance), 2 to 6 (comparisons), 7 and 8 "
+						  "(matches).";
 	if (op->amopopr != catalog_distance(op->amopfamily, op->amoplefttype))
 		return "An operator family can have only one distance operator for each indexed type.";
 	if (op->amoppurpose != AMOP_ORDER || !opfamily_can_sort_type(op->amopsortfamily, FLOAT8OID))

@@ -14,7 +14,7 @@
 
 /* inverted_bitmap.c */
 
-/* amgetbitmap: adds the rows that have a word of the scan's query, and returns their number. */
+/* amgetbitmap: adds the rows that match the scan's queries, and returns their number. */
 extern int64 inverted_get_bitmap(IndexScanDesc scan, TIDBitmap *bitmap);
 
 /* inverted_bm25_parallel.c */

@@ -2,7 +2,8 @@
  * inverted_bm25_text.c: turns a search text into lexemes, and its last word into a prefix.
  *
  * The rows have stems, but the user types a word. The prefix is what both begin with: "theory" has
- * the stem "theori", and gives "theor". A stop word has no stem, and is its own prefix.
+ * the stem "theori", and gives "theor". The stem also counts as a whole word, so that rows with
+ * exactly that word come first.
  */
 #include "postgres.h"
 
@@ -110,28 +111,30 @@ choose_prefix(const text *word, Lexemes stems)
 	return prefix;
 }
 
-/* Adds the prefix for the last word of a text, and takes the stems that it covers from `words`. */
-static void
-add_prefix(Lexemes *words, Oid config, const text *word)
+/*
+ * Returns the lexemes of a word. A stop word has none, but longer words that begin with it may lose
+ * its accents. So it gets an ending that no stemmer removes, and loses that again.
+ */
+static Lexemes
+stems_of(Oid config, const text *word)
 {
+	static const char ending[] = "xq";
 	Lexemes stems = parse_text(config, word);
-	Bm25Lexeme prefix = choose_prefix(word, stems);
 	int n = 0;
 
-	for (int i = 0; i < words->n; i++)
+	if (stems.n > 0)
+		return stems;
+	stems = parse_text(config, cstring_to_text(psprintf("%s%s", text_to_cstring(word), ending)));
+	for (int i = 0; i < stems.n; i++)
 	{
-		Bm25Lexeme lexeme = words->all[i];
+		Bm25Lexeme stem = stems.all[i];
 
-		for (int k = 0; k < stems.n; k++)
-			if (stems.all[k].length == lexeme.length &&
-				memcmp(stems.all[k].text, lexeme.text, lexeme.length) == 0 &&
-				common_length(prefix, lexeme) == prefix.length)
-				lexeme.weight -= stems.all[k].weight;
-		if (lexeme.weight > 0)
-			words->all[n++] = lexeme;
+		stem.length -= strlen(ending);
+		if (stem.length > 0 && memcmp(stem.text + stem.length, ending, strlen(ending)) == 0)
+			stems.all[n++] = stem;
 	}
-	words->all[n] = prefix;
-	words->n = n + 1;
+	stems.n = n;
+	return stems;
 }
 
 Bm25Weights *
@@ -149,6 +152,6 @@ inverted_bm25_parse(const Bm25Arguments *arguments)
 	words = parse_text(arguments->config, arguments->query);
 	last = arguments->has_prefix ? unfinished_word(arguments->config, arguments->query) : NULL;
 	if (last != NULL)
-		add_prefix(&words, arguments->config, last);
+		words.all[words.n++] = choose_prefix(last, stems_of(arguments->config, last));
 	return bm25_weights_make(&constants, words.all, words.n);
 }

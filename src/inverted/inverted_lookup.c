@@ -17,23 +17,6 @@
 #include "inverted/inverted_segment.h"
 #include "utils/memutils.h"
 
-typedef struct Lookup
-{
-	InvertedStore *store;
-	const KeySet *keys; /* if it is NULL, the only key is "all keys", which may be empty */
-	bool has_key;
-	DictionaryCursor cursor;
-	char text[TERM_MAX_SIZE]; /* begins with the present key */
-} Lookup;
-
-/* Adjacent entries of a dictionary. */
-typedef struct EntryRange
-{
-	int32 first;
-	int32 last;   /* less than `first` if there are none */
-	double count; /* the sum of theirs */
-} EntryRange;
-
 /* Number of a query's terms whose leaves are requested together, before the first is read. */
 #define PREFETCH_TERMS 32
 
@@ -53,8 +36,8 @@ typedef struct RecentLookup
 
 static RecentLookup *recent_lookups = NULL;
 
-static void
-begin_lookup(Lookup *lookup, const InvertedSegment *segment, const KeySet *keys)
+void
+inverted_lookup_begin(Lookup *lookup, const InvertedSegment *segment, const KeySet *keys)
 {
 	if (recent_lookups == NULL)
 		recent_lookups =
@@ -104,9 +87,8 @@ find_kind(Lookup *lookup, TermTag kind)
 	return find_entry(&lookup->cursor, (ByteString){lookup->text, lookup->store->key_size + 1});
 }
 
-/* Advances to the next key of the set that the segment has. At the end, holds no lock. */
-static bool
-next_key(Lookup *lookup)
+bool
+inverted_next_key(Lookup *lookup)
 {
 	DictionaryCursor *cursor = &lookup->cursor;
 	ByteString key = {lookup->text, lookup->store->key_size};
@@ -134,17 +116,16 @@ next_key(Lookup *lookup)
 	return false;
 }
 
-/* Returns the entries of a query's term under the present key. The positions have to ascend. */
+/* Returns the entries of a term or a prefix. The cursor must not be beyond the place of a term. */
 static EntryRange
-find_query_term(Lookup *lookup, const QueryTerms *query, int position)
+find_term(Lookup *lookup, ByteString text, bool is_prefix)
 {
 	DictionaryCursor *cursor = &lookup->cursor;
-	ByteString text = inverted_query_term(lookup->store, query, position, lookup->text);
 	EntryRange range = {.last = -1};
 
 	if (text.length == 0)
 		return range;
-	if (!query_term_is_prefix(query, position))
+	if (!is_prefix)
 		return find_entry(cursor, text);
 	inverted_dictionary_rewind(cursor);
 	for (bool has_entry = inverted_dictionary_seek(cursor, text);
@@ -156,6 +137,36 @@ find_query_term(Lookup *lookup, const QueryTerms *query, int position)
 		range.last = cursor->term.number;
 		range.count += cursor->count;
 	}
+	return range;
+}
+
+/* Returns the entries of a query's term under the present key. The positions have to ascend. */
+static EntryRange
+find_query_term(Lookup *lookup, const QueryTerms *query, int position)
+{
+	return find_term(lookup, inverted_query_term(lookup->store, query, position, lookup->text),
+					 query_term_is_prefix(query, position));
+}
+
+EntryRange
+inverted_find_word(Lookup *lookup, ByteString word, bool is_prefix)
+{
+	EntryRange range;
+
+	inverted_dictionary_rewind(&lookup->cursor);
+	range = find_term(lookup, inverted_word_term(lookup->store, word, lookup->text), is_prefix);
+	inverted_dictionary_rewind(&lookup->cursor);
+	return range;
+}
+
+EntryRange
+inverted_find_kind(Lookup *lookup, TermTag kind)
+{
+	EntryRange range;
+
+	inverted_dictionary_rewind(&lookup->cursor);
+	range = find_kind(lookup, kind);
+	inverted_dictionary_rewind(&lookup->cursor);
 	return range;
 }
 
@@ -173,8 +184,8 @@ inverted_visit_terms(const InvertedSegment *segment, const KeySet *keys, const Q
 		return inverted_segment_visit_lists(
 			segment, (TermRanges){n, query->vector.indices, query->vector.indices}, visit, arg);
 	numbers = palloc(2 * n * sizeof(int32));
-	begin_lookup(&lookup, segment, keys);
-	while (is_valid && next_key(&lookup))
+	inverted_lookup_begin(&lookup, segment, keys);
+	while (is_valid && inverted_next_key(&lookup))
 	{
 		for (int i = 0; i < n; i++)
 		{
@@ -199,12 +210,11 @@ inverted_visit_kind(const InvertedSegment *segment, const KeySet *keys, TermTag 
 	Lookup lookup;
 
 	Assert(keys != NULL);
-	begin_lookup(&lookup, segment, keys);
-	while (next_key(&lookup))
+	inverted_lookup_begin(&lookup, segment, keys);
+	while (inverted_next_key(&lookup))
 	{
-		EntryRange range = find_kind(&lookup, kind);
+		EntryRange range = inverted_find_kind(&lookup, kind);
 
-		inverted_dictionary_rewind(&lookup.cursor);
 		if (!inverted_segment_visit_lists(segment, (TermRanges){1, &range.first, &range.last},
 										  visit, arg))
 			return false;
@@ -219,8 +229,8 @@ inverted_add_counts(const InvertedSegment *segment, const KeySet *keys, const Qu
 	char buffer[TERM_MAX_SIZE];
 	Lookup lookup;
 
-	begin_lookup(&lookup, segment, keys);
-	while (next_key(&lookup))
+	inverted_lookup_begin(&lookup, segment, keys);
+	while (inverted_next_key(&lookup))
 	{
 		inverted_dictionary_rewind(&lookup.cursor);
 		for (int i = 0; i < Min(query->vector.n - query->has_prefix, PREFETCH_TERMS); i++)

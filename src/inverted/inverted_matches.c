@@ -7,7 +7,6 @@
 
 #include "inverted/inverted_matches.h"
 #include "inverted/inverted_walk.h"
-#include "port/pg_bitutils.h"
 #include "type/bm25_terms.h"
 
 typedef struct Counting
@@ -91,8 +90,10 @@ typedef struct Listing
 	bool skips_killed;
 	TidVisitor visit;
 	void *arg;
-	/* A bit for each row of a segment. Has room for any row number, also of a corrupted list. */
-	uint64 marks[SEGMENT_MAX_ROWS / 64];
+	Required *required; /* NULL, or conditions that replace `query` */
+	TidVisitor visit_uncertain;
+	RowSet rows;
+	RowSet certain;
 } Listing;
 
 /* Returns true if a row has a term of the query. */
@@ -120,48 +121,30 @@ static void
 list_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
 {
 	const Listing *listing = walk->arg;
+	const Required *required = listing->required;
+	const RowTerms *row = &cursor->row.terms;
+	TidVisitor visit = listing->visit;
 	ItemPointerData tid;
 
 	if (walk->is_stopped || !inverted_row_is_among(&cursor->row, listing->kind, listing->keys) ||
 		!inverted_tid_is_wanted(cursor->tid, listing->skips_killed) ||
-		(listing->query != NULL && !has_any_term(&cursor->row.terms, listing->query)))
+		(listing->query != NULL && !has_any_term(row, listing->query)) ||
+		(required != NULL && !inverted_formula_holds(required->possible, row)))
 		return;
+	if (required != NULL && required->certain != NULL &&
+		!inverted_formula_holds(required->certain, row))
+		visit = listing->visit_uncertain;
 	tid = inverted_tid(walk->store, cursor->address.block, cursor->tid);
-	walk->is_stopped = !listing->visit(listing->arg, &tid, 1);
+	walk->is_stopped = !visit(listing->arg, &tid, 1);
 }
 
-/* A ListVisitor. `arg` is Listing.marks. */
-static void
-mark_rows(void *arg, int position, const uint16 *rows, const TermWeight *weights, int n)
-{
-	for (int k = 0; k < n; k++)
-		((uint64 *) arg)[rows[k] / 64] |= UINT64CONST(1) << rows[k] % 64;
-}
-
-/* Returns the first marked row from `row` to end - 1, or else a number that is at least `end`. */
-static inline uint32
-next_marked(const uint64 *marks, uint32 row, uint32 end)
-{
-	for (; row < end; row = TYPEALIGN(64, row + 1))
-		if (marks[row / 64] >> row % 64 != 0)
-			return row + pg_rightmost_one_pos64(marks[row / 64] >> row % 64);
-	return end;
-}
-
-/* InvertedWalk.visit_segment. The visitor gets the TIDs of one row page at a time. */
+/* Gives a visitor the TIDs of some rows, one row page at a time. */
 static bool
-list_segment(InvertedWalk *walk, const InvertedSegment *segment)
+list_set(InvertedWalk *walk, const InvertedSegment *segment, const RowSet *set, TidVisitor visit)
 {
-	Listing *listing = walk->arg;
-	uint64 *marks = listing->marks;
-	uint32 nrows = segment->ref.nrows;
+	const Listing *listing = walk->arg;
 
-	memset(marks, 0, pages_for(nrows, 64) * sizeof(uint64));
-	if (listing->query != NULL
-			? !inverted_visit_terms(segment, listing->keys, listing->query, mark_rows, marks)
-			: !inverted_visit_kind(segment, listing->keys, listing->kind, mark_rows, marks))
-		return false;
-	for (uint32 row = next_marked(marks, 0, nrows); row < nrows && !walk->is_stopped;)
+	for (uint32 row = row_set_next(set, 0, set->end); row < set->end && !walk->is_stopped;)
 	{
 		ItemPointerData tids[ROWS_PER_PAGE(false)];
 		RowPage rows;
@@ -170,21 +153,58 @@ list_segment(InvertedWalk *walk, const InvertedSegment *segment)
 
 		if (!BufferIsValid(buffer))
 			return false;
-		for (; row < rows.end; row = next_marked(marks, row + 1, nrows))
+		for (; row < rows.end; row = row_set_next(set, row + 1, set->end))
 			if (inverted_tid_is_wanted(rows.tids[row - rows.first], listing->skips_killed))
 				tids[n++] =
 					inverted_tid(walk->store, rows.address.block, rows.tids[row - rows.first]);
 		page_unlock(buffer);
-		walk->is_stopped = !listing->visit(listing->arg, tids, n);
+		walk->is_stopped = !visit(listing->arg, tids, n);
 	}
 	return true;
+}
+
+/* InvertedWalk.visit_segment */
+static bool
+list_segment(InvertedWalk *walk, const InvertedSegment *segment)
+{
+	Listing *listing = walk->arg;
+	RowSet *rows = &listing->rows;
+
+	row_set_reset(rows, segment->ref.nrows, false);
+	return (listing->query != NULL ? inverted_visit_terms(segment, listing->keys, listing->query,
+														  row_set_add_postings, rows)
+								   : inverted_visit_kind(segment, listing->keys, listing->kind,
+														 row_set_add_postings, rows)) &&
+		   list_set(walk, segment, rows, listing->visit);
+}
+
+/* InvertedWalk.visit_segment for Listing.required */
+static bool
+list_required(InvertedWalk *walk, const InvertedSegment *segment)
+{
+	Listing *listing = walk->arg;
+	Required *required = listing->required;
+	RowSet *rows = &listing->rows;
+	RowSet *certain = &listing->certain;
+
+	if (!inverted_formula_rows(required, required->possible, segment, listing->keys, rows))
+		return false;
+	if (required->certain == NULL || rows->most == 0)
+		return list_set(walk, segment, rows, listing->visit);
+	if (!inverted_formula_rows(required, required->certain, segment, listing->keys, certain))
+		return false;
+	for (uint32 i = 0; i < row_set_words(rows); i++)
+		rows->words[i] &= ~certain->words[i];
+	return list_set(walk, segment, certain, listing->visit) &&
+		   list_set(walk, segment, rows, listing->visit_uncertain);
 }
 
 static void
 list_rows(Relation index, Listing *listing)
 {
 	walk_index(index, (InvertedWalk){.visit_row = list_pending_row,
-									 .visit_segment = list_segment,
+									 .visit_segment =
+										 listing->required != NULL ? list_required : list_segment,
 									 .arg = listing});
 }
 
@@ -193,6 +213,14 @@ inverted_visit_matches(Relation index, const KeySet *keys, const QueryTerms *que
 					   bool skips_killed, TidVisitor visit, void *arg)
 {
 	list_rows(index, &(Listing){keys, TAG_VALUE, query, skips_killed, visit, arg});
+}
+
+void
+inverted_visit_required(Relation index, const KeySet *keys, Required *required, bool skips_killed,
+						TidVisitor visit, TidVisitor visit_uncertain, void *arg)
+{
+	list_rows(index, &(Listing){keys, TAG_VALUE, NULL, skips_killed, visit, arg, required,
+								visit_uncertain});
 }
 
 void

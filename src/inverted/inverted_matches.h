@@ -15,6 +15,7 @@
 #include "postgres.h"
 
 #include "index/column/key_set.h"
+#include "inverted/inverted_required.h"
 #include "storage/itemptr.h"
 #include "type/terms.h"
 
@@ -48,6 +49,11 @@ typedef bool (*TidVisitor)(void *arg, ItemPointerData *tids, int n);
  */
 extern void inverted_visit_matches(Relation index, const KeySet *keys, const QueryTerms *query,
 								   bool skips_killed, TidVisitor visit, void *arg);
+
+/* Visits the rows that may match. Those that certainly do go to the first visitor. */
+extern void inverted_visit_required(Relation index, const KeySet *keys, Required *required,
+									bool skips_killed, TidVisitor visit, TidVisitor visit_uncertain,
+									void *arg);
 
 /* Visits the rows whose value is null, or else a zero vector under cosine. `keys` is not NULL. */
 extern void inverted_visit_vectorless(Relation index, const KeySet *keys, bool is_null,

@@ -24,6 +24,8 @@
 /* Minimum number of rows that a step looks for, and the factor by which that number grows. */
 #define MIN_STEP_ROWS 16
 #define STEP_GROWTH 4
+/* The minimum if the table has to test the rows for a phrase, which most of them may lack. */
+#define MIN_RECHECKED_ROWS 128
 
 /*
  * Costs (scan/strategy.h) of a posting, of looking up a row in the TID set, of a row that a step
@@ -76,6 +78,9 @@ inverted_start(VectorScan *so)
 		inverted->query.terms = so->query.terms;
 	if (inverted->store.key_size > 0)
 		inverted->query.keys = start_keys(so);
+	inverted->query.required = inverted_required(so->keys, so->nkeys);
+	so->rechecks_words =
+		inverted->query.required != NULL && inverted->query.required->certain != NULL;
 	inverted->result.nhits = 0;
 }
 
@@ -104,7 +109,7 @@ step_rows(const InvertedSource *inverted, const VectorScan *so)
 		Min(scan_memory(so), MaxAllocSize) / (sizeof(InvertedHit) + 2 * sizeof(ScanResult));
 	double rows = Max(ROWS_RESERVE * needed, STEP_GROWTH * (double) inverted->result.nhits);
 
-	return (int) Max(Min(rows, most), MIN_STEP_ROWS);
+	return (int) Max(Min(rows, most), so->rechecks_words ? MIN_RECHECKED_ROWS : MIN_STEP_ROWS);
 }
 
 static bool
@@ -119,7 +124,8 @@ inverted_advance(CandidateSource *source, VectorScan *so)
 	{
 		inverted->added = tidset_create(so->scan_cxt);
 		query->from = -INFINITY;
-		query->before = inverted_neutral(&inverted->store);
+		/* required words limit the rows anyway, so one search includes those with a score of 0 */
+		query->before = query->required != NULL ? INFINITY : inverted_neutral(&inverted->store);
 		query->among = so->results.tid_set;
 		query->except = NULL;
 		result->nhits = 0;
@@ -147,6 +153,8 @@ inverted_advance(CandidateSource *source, VectorScan *so)
 		query->from = query->before;
 		query->before = INFINITY;
 	}
+	if (query->required != NULL)
+		so->nrows = Max(result->nmatches, 1);
 	source->target = PG_UINT64_MAX;
 	so->counters.rounds++;
 	so->counters.extent = result->nsegments;

@@ -13,6 +13,7 @@
 
 #include <math.h>
 
+#include "cacheline.h"
 #include "distance/distance.h"
 #include "inverted/inverted_search.h"
 #include "miscadmin.h"
@@ -58,8 +59,8 @@ typedef struct Search
 	double square;    /* of the query's length */
 	double threshold; /* only nearer rows count */
 	uint64 nfound;    /* rows that have been nearer than the threshold */
-	/* For each row of the segment: it has one of the keys. NULL if no other row can be found. */
-	bool *is_eligible;
+	/* The rows of the segment that have a key and the required words. NULL if all found do. */
+	RowSet *eligible;
 	InvertedResult result; /* until the end its hits are a heap, with the farthest one first */
 } Search;
 
@@ -122,12 +123,15 @@ search_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
 {
 	Search *search = walk->arg;
 	const QueryTerms *query = &search->query->terms;
+	const Required *required = search->query->required;
 	const RowTerms *row = &cursor->row.terms;
 	double sum;
 	double dist;
 
-	if (!inverted_row_is_among(&cursor->row, TAG_VALUE, search->query->keys))
+	if (!inverted_row_is_among(&cursor->row, TAG_VALUE, search->query->keys) ||
+		(required != NULL && !inverted_formula_holds(required->possible, row)))
 		return;
+	search->result.nmatches++;
 	sum = search->store->scoring == SCORING_BM25 ? bm25_score(row, query)
 												 : sparse_ip(row_terms_vector(row), query->vector);
 	dist = inverted_neutral(search->store) - sum;
@@ -234,8 +238,23 @@ add_list(void *arg, int position, const uint16 *rows, const TermWeight *weights,
 	double weight = search->query->terms.vector.values[position];
 	Bm25Factors factors = search->query->terms.factors;
 	double least = least_sum(search);
+	uint16 selected_rows[ENTRIES_PER_PAGE];
+	TermWeight selected_weights[ENTRIES_PER_PAGE];
 
 	search->result.npostings += n;
+	if (search->query->required != NULL)
+	{
+		n = row_set_select(search->eligible, rows, n, selected_rows);
+		for (int k = 0; k < n; k++)
+		{
+			selected_weights[k] = weights[selected_rows[k]];
+			selected_rows[k] = rows[selected_rows[k]];
+		}
+		rows = selected_rows;
+		weights = selected_weights;
+	}
+	prefetch_bytes(rows, n * sizeof(uint16));
+	prefetch_bytes(weights, n * sizeof(TermWeight));
 	if (query_term_is_prefix(&search->query->terms, position))
 	{
 		add_to_prefix(rows, weights, n);
@@ -250,18 +269,27 @@ add_list(void *arg, int position, const uint16 *rows, const TermWeight *weights,
 			add_score(to, rows[k], weight * weights[k].value, least);
 }
 
-/* A ListVisitor for the rows of the keys. `arg` is the Search. */
-static void
-add_eligible(void *arg, int position, const uint16 *rows, const TermWeight *weights, int n)
+/* Sets search->eligible, unless that is NULL. Returns false if a page has been reused. */
+static bool
+find_eligible(Search *search, const InvertedSegment *segment)
 {
-	Search *search = arg;
+	const InvertedQuery *query = search->query;
+	bool is_valid;
 
-	for (int k = 0; k < n; k++)
+	if (search->eligible == NULL)
+		return true;
+	if (query->required != NULL)
+		is_valid = inverted_formula_rows(query->required, query->required->possible, segment,
+										 query->keys, search->eligible);
+	else
 	{
-		search->is_eligible[rows[k]] = true;
-		accumulators->groups[rows[k] / GROUP_ROWS] = 1;
+		row_set_reset(search->eligible, segment->ref.nrows, false);
+		is_valid = inverted_visit_kind(segment, query->keys, TAG_VALUE, row_set_add_postings,
+									   search->eligible);
+		search->result.npostings += search->eligible->most;
 	}
-	search->result.npostings += n;
+	search->result.nmatches += search->eligible->most;
+	return is_valid;
 }
 
 /* Sets the accumulators to the rows' sums. Returns false if a page has been reused. */
@@ -271,14 +299,7 @@ add_lists(Search *search, const InvertedSegment *segment)
 	const InvertedQuery *query = search->query;
 
 	clear_sums(TYPEALIGN(GROUP_ROWS, segment->ref.nrows));
-	memset(accumulators->groups, least_sum(search) < 0 && query->keys == NULL,
-		   pages_for(segment->ref.nrows, GROUP_ROWS));
-	if (search->is_eligible != NULL)
-	{
-		memset(search->is_eligible, false, segment->ref.nrows);
-		if (!inverted_visit_kind(segment, query->keys, TAG_VALUE, add_eligible, search))
-			return false;
-	}
+	memset(accumulators->groups, least_sum(search) < 0, pages_for(segment->ref.nrows, GROUP_ROWS));
 	if (query->terms.has_prefix)
 		clear_prefix();
 	if (!inverted_visit_terms(segment, query->keys, &query->terms, add_list, search))
@@ -298,45 +319,57 @@ is_complete(const Search *search)
 	return search->threshold <= search->query->from;
 }
 
+/* Returns the first row from `row` on that is eligible and whose sum exceeds `least`, or `end`. */
+static inline uint32
+next_candidate(const Search *search, uint32 row, uint32 end, double least)
+{
+	const uint8 *groups = accumulators->groups;
+
+	for (; row < end; row++)
+	{
+		/* only eligible rows have a sum above 0 */
+		if (search->eligible != NULL && least < 0)
+			row = row_set_next(search->eligible, row, end);
+		else if (row % GROUP_ROWS == 0)
+		{
+			const uint8 *group =
+				memchr(groups + row / GROUP_ROWS, 1, pages_for(end - row, GROUP_ROWS));
+
+			row = group != NULL ? (uint32) (group - groups) * GROUP_ROWS : end;
+		}
+		if (row >= end || unlikely(accumulators->sums[row] > least))
+			break;
+	}
+	return row;
+}
+
 /* Adds the rows whose sums are great enough. Returns false if a page has been reused. */
 static bool
 add_rows(Search *search, const InvertedSegment *segment)
 {
-	const double *sums = accumulators->sums;
-	const uint8 *groups = accumulators->groups;
-	const uint8 *end = groups + pages_for(segment->ref.nrows, GROUP_ROWS);
-	double least = least_sum(search);
+	uint32 end = segment->ref.nrows;
 	Buffer buffer = InvalidBuffer;
 	RowPage rows = {0};
 
-	for (const uint8 *group = groups;
-		 !is_complete(search) && (group = memchr(group, 1, end - group)) != NULL; group++)
+	for (uint32 row = 0;
+		 !is_complete(search) && (row = next_candidate(search, row, end, least_sum(search))) < end;
+		 row++)
 	{
-		uint32 first = (group - groups) * GROUP_ROWS;
+		double sum = accumulators->sums[row];
+		double dist = inverted_neutral(search->store) - sum;
 
-		for (uint32 row = first; row < first + GROUP_ROWS; row++)
+		if (row >= rows.end)
 		{
-			double dist = inverted_neutral(search->store) - sums[row];
-
-			if (likely(!(sums[row] > least)) || row >= segment->ref.nrows ||
-				(search->is_eligible != NULL && !search->is_eligible[row]))
-				continue;
-			if (row >= rows.end)
-			{
-				if (BufferIsValid(buffer))
-					page_unlock(buffer);
-				buffer = inverted_segment_lock_rows(segment, row, &rows);
-				if (!BufferIsValid(buffer))
-					return false;
-			}
-			if (search->store->scoring == SCORING_COSINE && sums[row] != 0)
-				dist =
-					distance_cosine(sums[row], rows.norms[row - rows.first].square, search->square);
-			if (dist < search->threshold)
-				add_hit(search, dist, rows.tids[row - rows.first],
-						inverted_row_address(&rows, row));
-			least = least_sum(search);
+			if (BufferIsValid(buffer))
+				page_unlock(buffer);
+			buffer = inverted_segment_lock_rows(segment, row, &rows);
+			if (!BufferIsValid(buffer))
+				return false;
 		}
+		if (search->store->scoring == SCORING_COSINE && sum != 0)
+			dist = distance_cosine(sum, rows.norms[row - rows.first].square, search->square);
+		if (dist < search->threshold)
+			add_hit(search, dist, rows.tids[row - rows.first], inverted_row_address(&rows, row));
 	}
 	if (BufferIsValid(buffer))
 		page_unlock(buffer);
@@ -350,7 +383,10 @@ search_segment(InvertedWalk *walk, const InvertedSegment *segment)
 	Search *search = walk->arg;
 
 	search->result.nsegments++;
-	if (!add_lists(search, segment) || !add_rows(search, segment))
+	if (!find_eligible(search, segment))
+		return false;
+	if ((search->eligible == NULL || search->eligible->most > 0) &&
+		(!add_lists(search, segment) || !add_rows(search, segment)))
 		return false;
 	walk->is_stopped = is_complete(search);
 	return true;
@@ -376,8 +412,8 @@ inverted_search(InvertedStore *store, const InvertedQuery *query)
 		accumulators->nclean = accumulators->ntouched = 0;
 	}
 	/* rows without a posting count, too, but only those of the keys */
-	if (query->keys != NULL && least_sum(&search) < 0)
-		search.is_eligible = palloc(SEGMENT_MAX_ROWS * sizeof(bool));
+	if ((query->keys != NULL && least_sum(&search) < 0) || query->required != NULL)
+		search.eligible = palloc(sizeof(RowSet));
 	result->hits = palloc(query->wanted * sizeof(InvertedHit));
 	inverted_walk(&walk);
 	make_heap(result);

@@ -6,6 +6,7 @@
 
 #include "postgres.h"
 
+#include "inverted/inverted_required.h"
 #include "inverted/inverted_walk.h"
 #include "scan/tidset.h"
 
@@ -23,6 +24,7 @@ typedef struct InvertedQuery
 {
 	QueryTerms terms;     /* if there are none, all rows have the distance inverted_neutral() */
 	const KeySet *keys;   /* only rows with these keys count; NULL without key columns */
+	Required *required;   /* only rows that may match these conditions count, unless it is NULL */
 	int wanted;           /* maximum number of rows; at least 1 */
 	double from;          /* their distances are at least this, */
 	double before;        /* and less than this */
@@ -37,6 +39,7 @@ typedef struct InvertedResult
 	InvertedHit *hits;
 	int nhits;
 	int nsegments;   /* that were read */
+	double nmatches; /* about as many rows may match InvertedQuery.required */
 	int64 npostings; /* that were read, and terms of pending rows */
 } InvertedResult;
 

@@ -241,8 +241,6 @@ visit_range(ListReader *reader, int32 first, int32 last, ListVisitor visit, void
 
 			page_check_field(segment->store->reader.rel, segment->pages[reader->page].block, "end",
 							 lists->ends[i], start + 1, lists->npostings);
-			prefetch_bytes(lists->rows + start, (lists->ends[i] - start) * sizeof(uint16));
-			prefetch_bytes(lists->weights + start, (lists->ends[i] - start) * sizeof(TermWeight));
 			visit(arg, position, lists->rows + start, lists->weights + start,
 				  lists->ends[i] - start);
 		}

@@ -108,6 +108,31 @@ extern bool inverted_postings_next(PostingCursor *cursor);
  * return false if a page has been reused, and check for interrupts.
  */
 
+typedef struct Lookup
+{
+	InvertedStore *store;
+	const KeySet *keys; /* if it is NULL, the only key is "all keys", which may be empty */
+	bool has_key;
+	DictionaryCursor cursor;
+	char text[TERM_MAX_SIZE]; /* begins with the present key */
+} Lookup;
+
+/* Adjacent entries of a dictionary. */
+typedef struct EntryRange
+{
+	int32 first;
+	int32 last;   /* less than `first` if there are none */
+	double count; /* the sum of theirs */
+} EntryRange;
+
+extern void inverted_lookup_begin(Lookup *lookup, const InvertedSegment *segment,
+								  const KeySet *keys);
+/* Advances to the next key of the set that the segment has. At the end, holds no lock. */
+extern bool inverted_next_key(Lookup *lookup);
+/* These return the entries under the present key, in any order of calls, and hold no lock. */
+extern EntryRange inverted_find_word(Lookup *lookup, ByteString word, bool is_prefix);
+extern EntryRange inverted_find_kind(Lookup *lookup, TermTag kind);
+
 /*
  * Visits the lists of a query's terms: for each key, in the order of the terms. `keys` is NULL if
  * the index has no key columns.

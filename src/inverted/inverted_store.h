@@ -112,6 +112,8 @@ extern Term inverted_row_term(const InvertedStore *store, const InvertedRow *row
  */
 extern ByteString inverted_query_term(const InvertedStore *store, const QueryTerms *query,
 									  int position, char *buffer);
+/* Like inverted_query_term(), for any word. */
+extern ByteString inverted_word_term(const InvertedStore *store, ByteString word, char *buffer);
 /* Returns the text of a total, which it writes to `buffer`. */
 extern ByteString inverted_total_term(const InvertedStore *store, const char *key, TotalKind kind,
 									  char *buffer);

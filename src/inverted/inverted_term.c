@@ -66,13 +66,18 @@ inverted_row_term(const InvertedStore *store, const InvertedRow *row, int i, cha
 }
 
 ByteString
+inverted_word_term(const InvertedStore *store, ByteString word, char *buffer)
+{
+	return word.length > WORD_MAX_SIZE ? (ByteString){buffer, 0}
+									   : append_word(store, buffer, TAG_WORD, word);
+}
+
+ByteString
 inverted_query_term(const InvertedStore *store, const QueryTerms *query, int position, char *buffer)
 {
 	if (query->words == NULL)
 		return append_dimension(store, buffer, query->vector.indices[position]);
-	if (query_word(query, position).length > WORD_MAX_SIZE)
-		return (ByteString){buffer, 0};
-	return append_word(store, buffer, TAG_WORD, query_word(query, position));
+	return inverted_word_term(store, query_word(query, position), buffer);
 }
 
 ByteString

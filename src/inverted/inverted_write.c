@@ -74,6 +74,8 @@ inverted_page_write(FreeSpace *space, PartHeader header, const PagePiece *pieces
 		edit_fresh_page(&edit, buffer, PAGE_IMMUTABLE);
 	else
 		edit_page(&edit, buffer);
+	edit_set(&edit, 0, &((PageHeader) BufferGetPage(buffer))->pd_lower,
+			 PAGE_STREAM_START + PAGE_STREAM_SIZE);
 	edit_set(&edit, 0, part_header(BufferGetPage(buffer)), header);
 	for (int i = 0; i < n; to += pieces[i++].size)
 		if (pieces[i].size > 0)
@@ -89,19 +91,14 @@ bool
 inverted_page_erase(FreeSpace *space)
 {
 	Buffer buffer = take_free_page(space);
-	PageEdit edit;
+	PageHeader page;
 
 	if (!BufferIsValid(buffer))
 		return false;
-	edit_init(&edit, &space->store->reader);
-	if (!PageIsNew(BufferGetPage(buffer)))
-	{
-		edit_page(&edit, buffer);
-		if (inverted_edit_zeros(&edit, (char *) part_header(BufferGetPage(buffer)),
-								part_data(BufferGetPage(buffer)) + PART_SIZE))
-			edit_commit(&edit);
-	}
-	edit_free(&edit);
+	page = (PageHeader) BufferGetPage(buffer);
+	/* the bytes after pd_lower become zeros without being logged, also in a full-page image */
+	if (page->pd_lower > PAGE_STREAM_START)
+		edit_field(&space->store->reader, buffer, &page->pd_lower, PAGE_STREAM_START);
 	page_unlock(buffer);
 	return true;
 }

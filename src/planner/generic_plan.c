@@ -35,9 +35,11 @@
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/planner.h"
+#include "optimizer/restrictinfo.h"
 #include "planner/cost.h"
 #include "planner/filtered/filtered.h"
 #include "planner/generic_plan.h"
+#include "planner/key_paths.h"
 #include "planner/key_ranges.h"
 #include "planner/prefer_search.h"
 #include "planner/searches.h"
@@ -74,17 +76,19 @@ is_first_column(Node *expr, void *arg)
 
 /*
  * Returns true if a table's filter is cheap, is a range or a value of a single column, and depends
- * on unknown parameters.
+ * on unknown parameters. It may also have required words, which the index applies in any plan.
  */
 static bool
-has_simple_filter(const RelOptInfo *rel)
+has_simple_filter(const IndexOptInfo *index)
 {
+	List *required = key_required_words(index);
+	List *others = list_difference_ptr(index->rel->baserestrictinfo, required);
 	Node *column = NULL;
-	bool has_param = false;
+	bool has_param = expr_has_param((Node *) extract_actual_clauses(required, false), PARAM_EXTERN);
 	Comparison found;
 	ListCell *cell;
 
-	foreach (cell, rel->baserestrictinfo)
+	foreach (cell, others)
 	{
 		if (!comparison_find((Node *) lfirst_node(RestrictInfo, cell)->clause, is_first_column,
 							 &column, &found) ||
@@ -93,7 +97,7 @@ has_simple_filter(const RelOptInfo *rel)
 			return false;
 		has_param |= expr_has_param(found.value, PARAM_EXTERN);
 	}
-	return has_param && filter_cost_of_row(rel->baserestrictinfo) <= MAX_CHEAP_FILTER_COST;
+	return has_param && filter_cost_of_row(others) <= MAX_CHEAP_FILTER_COST;
 }
 
 /*
@@ -116,8 +120,8 @@ cost_for_plan_cache(const Path *path)
 	ListCell *cell;
 
 	if (index != NULL)
-		return key_ranges_are_whole_filter(path) || (has_simple_filter(path->parent) &&
-													 !handler_kind(index)->scan->needs_estimates)
+		return key_ranges_are_whole_filter(path) ||
+					   (has_simple_filter(index) && !handler_kind(index)->scan->needs_estimates)
 				   ? PLANNING_OPERATORS * cpu_operator_cost
 				   : INFINITY;
 	/* a partition that is sorted */

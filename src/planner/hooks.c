@@ -27,6 +27,7 @@
 #include "planner/generic_plan.h"
 #include "planner/join/join.h"
 #include "planner/key_paths.h"
+#include "planner/limit.h"
 #include "planner/match_paths.h"
 #include "planner/key_ranges.h"
 #include "planner/path.h"
@@ -197,7 +198,9 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		filtered_paths_add(root, rel);
 		paths_test_predicates_first(root, rel);
 		prefer_keys(root, rel);
-		match_paths_add(root, rel);
+		/* the planner cannot know how many rows match, but a search is fast for any number */
+		if (enable_bitmapscan && !(limit_stops(root) && search_best_path(root, rel) != NULL))
+			match_paths_add(root, rel);
 	}
 	if (this_library->follows_pgvector && root->query_pathkeys != NIL && rte->tablesample == NULL &&
 		!IS_DUMMY_REL(rel))

@@ -153,8 +153,9 @@ add_key_unions(PlannerInfo *root, const IndexOptInfo *info, List *clauses)
 	foreach (cell, info->indrestrictinfo)
 	{
 		RestrictInfo *condition = lfirst(cell);
-		KeyUnion *keys = key_union_find((Node *) condition->clause, index, info->rel->relid);
-		bool is_needed = keys != NULL && restriction_is_securely_promotable(condition, info->rel);
+		FilterKey *keys = filter_key_find((Node *) condition->clause, index, info->rel->relid);
+		bool is_needed = keys != NULL && is_orclause(condition->clause) &&
+						 restriction_is_securely_promotable(condition, info->rel);
 		IndexClause *clause;
 		int at = 0;
 
@@ -201,22 +202,60 @@ key_path_applies(const IndexPath *path, RestrictInfo *condition)
 		   list_member_ptr(key_path_quals(path), condition);
 }
 
+List *
+key_required_words(const IndexOptInfo *info)
+{
+	List *conditions = NIL;
+	Relation index;
+	ListCell *cell;
+
+	if (info->opcintype[handler_vector_column(info)] != TSVECTOROID)
+		return NIL;
+	index = index_open(info->indexoid, NoLock);
+	foreach (cell, info->indrestrictinfo)
+	{
+		Node *condition = (Node *) lfirst_node(RestrictInfo, cell)->clause;
+
+		if (IsA(condition, OpExpr) && filter_key_find(condition, index, info->rel->relid) != NULL)
+			conditions = lappend(conditions, lfirst(cell));
+	}
+	index_close(index, NoLock);
+	return conditions;
+}
+
+bool
+key_clause_requires_words(const IndexOptInfo *index, const IndexClause *clause)
+{
+	const Expr *qual =
+		key_is_union(clause) ? NULL : linitial_node(RestrictInfo, clause->indexquals)->clause;
+
+	return qual != NULL && IsA(qual, OpExpr) && index->opcintype[clause->indexcol] == TSVECTOROID &&
+		   get_op_opfamily_strategy(((const OpExpr *) qual)->opno,
+									index->opfamily[clause->indexcol]) == HNSWC_REQUIRE_STRATEGY;
+}
+
 bool
 key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses)
 {
 	ClauseFinder *finder = palloc0(sizeof(ClauseFinder));
+	int vector = handler_vector_column(index);
+	ListCell *cell;
 
 	Assert(handler_owns_index(index));
 	*clauses = NIL;
-	if (handler_vector_column(index) == 0)
+	if (vector == 0 && key_required_words(index) == NIL)
 		return true;
 	finder->index = *index;
-	finder->index.nkeycolumns = handler_vector_column(index);
+	finder->index.nkeycolumns = vector + 1;
 	finder->index.amcanorderbyop = false;
 	finder->index.amoptionalkey = true; /* a key union may fix the first column */
 	SET_COST_ESTIMATOR(&finder->index, note_clauses);
 	(void) standard_paths_of_indexes(root, index->rel, list_make1(finder));
-	*clauses = add_key_unions(root, index, list_copy(finder->clauses));
+	foreach (cell, finder->clauses)
+		if (lfirst_node(IndexClause, cell)->indexcol < vector ||
+			key_clause_requires_words(index, lfirst(cell)))
+			*clauses = lappend(*clauses, lfirst(cell));
+	*clauses = add_key_unions(root, index, *clauses);
 	return key_count(root, index, *clauses) > 0;
 }
 
@@ -284,7 +323,8 @@ key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 		double n = clause->indexcol < vector ? key_values(root, index, clause) : 0;
 
 		Assert(clause->indexcol <= vector);
-		if (clause->indexcol == vector && is_about_vector(clause))
+		if (clause->indexcol == vector && is_about_vector(clause) &&
+			!key_clause_requires_words(index, clause))
 			return 0;
 		if (n > 0 && (values[clause->indexcol] == 0 || n < values[clause->indexcol]))
 			values[clause->indexcol] = n;
@@ -308,7 +348,7 @@ key_bounds(PlannerInfo *root, const IndexPath *path)
 	{
 		IndexClause *clause = lfirst_node(IndexClause, cell);
 
-		if (clause->indexcol > nfixed)
+		if (clause->indexcol > nfixed || clause->indexcol == handler_vector_column(path->indexinfo))
 			break;
 		bounds = list_concat(bounds, key_quals(clause));
 		if (key_values(root, path->indexinfo, clause) > 0)

@@ -48,6 +48,10 @@ key_is_union(const IndexClause *clause)
 	return clause->indexquals == NIL;
 }
 
+/* Returns a table's RestrictInfos with @@ that a search of the index applies itself. */
+extern List *key_required_words(const IndexOptInfo *index);
+/* Returns true if an IndexClause is words @@ query. */
+extern bool key_clause_requires_words(const IndexOptInfo *index, const IndexClause *clause);
 /* Returns the RestrictInfos by which a path's scan selects its keys. */
 extern List *key_path_quals(const IndexPath *path);
 /* Returns true if a path's scan finds only rows that pass a condition. */

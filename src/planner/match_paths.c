@@ -1,13 +1,15 @@
 /*
- * match_paths.c: bitmap scans of an inverted index for the condition words <#> query < 0.
+ * match_paths.c: bitmap scans of an inverted index, for words @@ query and words <#> query < 0.
  *
  * A result page counts or groups all matching rows by the condition of its search, without an order
- * or a LIMIT. PostgreSQL can give an index only a boolean operator of the column. So the condition
- * is offered to the planner a second time, as words ?| query, for a copy of the index that has
- * bitmap scans only. The query itself does not change, because an ordered scan needs the original
- * condition to end after the last match.
+ * or a LIMIT. PostgreSQL can give an index only a boolean operator of the column. So the second
+ * condition is offered to the planner a second time, as words ?| query, for a copy of the index
+ * that has bitmap scans only. The query itself does not change, because an ordered scan needs the
+ * original condition to end after the last match.
  */
 #include "postgres.h"
+
+#include <math.h>
 
 #include "am/am.h"
 #include "catalog/pg_type.h"
@@ -20,13 +22,35 @@
 #include "optimizer/restrictinfo.h"
 #include "planner/cost.h"
 #include "planner/key_paths.h"
-#include "planner/limit.h"
 #include "planner/match_paths.h"
-#include "planner/searches.h"
 #include "query/chain.h"
 #include "query/expression.h"
 #include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
+
+/*
+ * Returns the value of a chain for the distance 0. Returns NaN unless all its steps give small
+ * integers, which no type rounds.
+ */
+static double
+value_at_zero(const Chain *chain, const double *operands)
+{
+	double x = 0;
+
+	for (int i = chain->nsteps - 1; i >= 0; i--)
+	{
+		const Step *step = &chain->steps[i];
+		double y = step->operand != NULL ? operands[i] : 0;
+		bool scales = step->kind == STEP_MULTIPLY || (step->kind == STEP_DIVIDE && !step->swapped);
+
+		if (x == 0 && (scales || step->kind == STEP_ROUND))
+			continue;
+		x = step->swapped ? step_compute(step->kind, y, x) : step_compute(step->kind, x, y);
+		if (step->kind == STEP_ROUND || y != rint(y) || x != rint(x) || fabs(x) > PG_INT16_MAX)
+			return NAN;
+	}
+	return x;
+}
 
 /*
  * Returns true if a condition holds only for a negative distance, as distance < 0 or -distance >= 2
@@ -35,21 +59,31 @@
 static bool
 requires_negative(Node *condition, DistanceCall *call, bool *is_exact)
 {
-	Bound bound;
+	double operands[CHAIN_MAX_STEPS];
+	Monotonicity monotonicity;
 	const Const *number;
-	bool is_negated;
+	Bound bound;
 	double limit;
+	double zero;
 
-	if (!bound_find(condition, &bound) || (number = expr_literal_number(bound.value)) == NULL)
+	if (!bound_find(condition, &bound) || (number = expr_literal_number(bound.value)) == NULL ||
+		bound.chain.call.function.role != FUNCTION_DISTANCE)
 		return false;
-	is_negated = bound.chain.nsteps == 1 && bound.chain.steps[0].kind == STEP_NEGATE;
-	if ((bound.chain.nsteps > 0 && !is_negated) || bound.is_less == is_negated)
+	chain_constants(&bound.chain, operands);
+	if (!chain_monotonicity(&bound.chain, operands, &monotonicity) ||
+		monotonicity.nulls == NULLS_ANYWHERE || bound.is_less == monotonicity.decreasing)
 		return false;
-	limit = chain_operand(number->consttype, number->constvalue) * (is_negated ? -1 : 1);
+	limit = chain_operand(number->consttype, number->constvalue);
+	zero = value_at_zero(&bound.chain, operands);
 	*call = bound.chain.call;
 	*is_exact = limit == 0;
-	return call->function.role == FUNCTION_DISTANCE &&
-		   (limit < 0 || (limit == 0 && bound.is_strict));
+	for (int i = 0; i < bound.chain.nsteps; i++)
+		*is_exact &= bound.chain.steps[i].kind == STEP_NEGATE ||
+					 (bound.chain.steps[i].kind == STEP_MULTIPLY && fabs(operands[i]) == 1);
+	if (limit == zero)
+		return limit == 0 ? bound.is_open : bound.is_strict;
+	return !isnan(zero) ? (bound.is_less ? limit < zero : limit > zero)
+						: chain_farthest(&bound, operands, limit) < 0;
 }
 
 /*
@@ -98,23 +132,82 @@ derive_match(PlannerInfo *root, IndexOptInfo *index, RestrictInfo *original)
 	return match;
 }
 
-/* Returns the results of derive_match() for a table's own conditions, or for those of its joins. */
-static List *
-derive_matches(PlannerInfo *root, IndexOptInfo *index, bool of_joins)
+/*
+ * Returns a form of words @@ query that an index may use before the policies, or NULL if `original`
+ * is no such condition or needs none. The plan must keep the original in its filter, so a COALESCE
+ * hides that the two are equal. hide_rechecks() keeps the copy from being evaluated.
+ */
+static RestrictInfo *
+derive_required(PlannerInfo *root, IndexOptInfo *index, RestrictInfo *original)
 {
-	List *matches = NIL;
+	OpExpr *copy = (OpExpr *) copyObjectImpl(original->clause);
+	int column = handler_vector_column(index);
+	CoalesceExpr *query = makeNode(CoalesceExpr);
+	RestrictInfo *required;
+
+	if (list_length(copy->args) != 2)
+		return NULL;
+	if (!match_index_to_operand(linitial(copy->args), column, index))
+	{
+		copy->opno = get_commutator(copy->opno);
+		copy->opfuncid = InvalidOid;
+		copy->args = list_make2(lsecond(copy->args), linitial(copy->args));
+	}
+	if (!match_index_to_operand(linitial(copy->args), column, index) ||
+		get_op_opfamily_strategy(copy->opno, index->opfamily[column]) != HNSWC_REQUIRE_STRATEGY)
+		return NULL;
+	set_opfuncid(copy);
+	query->coalescetype = TSQUERYOID;
+	query->args = list_make1(lsecond(copy->args));
+	query->location = -1;
+	lsecond(copy->args) = query;
+	required = make_simple_restrictinfo(root, (Expr *) copy);
+	required->leakproof = true;
+	return required;
+}
+
+/*
+ * Replaces the Recheck Cond for each result of derive_required(), because it would test phrases and
+ * labels before the policies. EXPLAIN would then count the hidden rows that have them.
+ */
+static void
+hide_rechecks(IndexPath *path)
+{
 	ListCell *cell;
 
-	foreach (cell, of_joins ? index->rel->joininfo : index->indrestrictinfo)
+	foreach (cell, path->indexclauses)
 	{
-		RestrictInfo *match = !of_joins || join_clause_is_movable_to(lfirst(cell), index->rel)
-								  ? derive_match(root, index, lfirst(cell))
-								  : NULL;
+		IndexClause *clause = lfirst(cell);
 
-		if (match != NULL)
-			matches = lappend(matches, match);
+		if (!clause->rinfo->leakproof || !key_clause_requires_words(path->indexinfo, clause))
+			continue;
+		clause->rinfo = memcpy(makeNode(RestrictInfo), clause->rinfo, sizeof(RestrictInfo));
+		clause->rinfo->clause = (Expr *) makeBoolConst(true, false);
 	}
-	return matches;
+}
+
+/* Returns the conditions that follow from some of a table's own, or from those of its joins. */
+static List *
+derive_conditions(PlannerInfo *root, IndexOptInfo *index, const List *conditions, bool of_joins)
+{
+	List *derived = NIL;
+	ListCell *cell;
+
+	foreach (cell, conditions)
+	{
+		RestrictInfo *original = lfirst(cell);
+		RestrictInfo *condition;
+
+		if (of_joins && !join_clause_is_movable_to(original, index->rel))
+			continue;
+		condition = derive_match(root, index, original);
+		if (condition == NULL && IsA(original->clause, OpExpr) &&
+			!restriction_is_securely_promotable(original, index->rel))
+			condition = derive_required(root, index, original);
+		if (condition != NULL)
+			derived = lappend(derived, condition);
+	}
+	return derived;
 }
 
 /* The index for which PostgreSQL makes bitmap scans. */
@@ -142,8 +235,9 @@ estimate_matches(PlannerInfo *root, IndexPath *path, double loop_count, Cost *st
 		if (clause->indexcol < handler_vector_column(index))
 			keys = lappend(keys, clause);
 		else
-			has_match |= IsA(clause->rinfo->clause, OpExpr);
+			has_match |= IsA(linitial_node(RestrictInfo, clause->indexquals)->clause, OpExpr);
 	}
+	hide_rechecks(path);
 	genericcostestimate(root, path, loop_count, &costs);
 	*total =
 		has_match && key_count(root, index, keys) > 0 ? costs.indexTotalCost : LAST_RESORT_COST;
@@ -153,19 +247,20 @@ estimate_matches(PlannerInfo *root, IndexPath *path, double loop_count, Cost *st
 	*pages = costs.numIndexPages;
 }
 
-/* Returns true if a bitmap is a usable scan of a MatchIndex, or one for each arm of an OR. */
-static bool
-is_match_bitmap(const Path *bitmap)
+#define IS_MATCH_SCAN(scan) \
+	((void (*)(void))(scan)->indexinfo->amcostestimate == (void (*)(void)) estimate_matches)
+
+bool
+match_is_usable(const Path *bitmap)
 {
-	const IndexPath *scan = (const IndexPath *) bitmap;
 	ListCell *cell;
 
-	if (!IsA(bitmap, BitmapOrPath))
-		return IsA(scan, IndexPath) && scan->indextotalcost < LAST_RESORT_COST &&
-			   (void (*)(void)) scan->indexinfo->amcostestimate ==
-				   (void (*)(void)) estimate_matches;
-	foreach (cell, ((const BitmapOrPath *) bitmap)->bitmapquals)
-		if (!is_match_bitmap(lfirst(cell)))
+	if (IsA(bitmap, IndexPath))
+		return ((const IndexPath *) bitmap)->indextotalcost < LAST_RESORT_COST ||
+			   !IS_MATCH_SCAN((const IndexPath *) bitmap);
+	foreach (cell, IsA(bitmap, BitmapOrPath) ? ((const BitmapOrPath *) bitmap)->bitmapquals
+											 : ((const BitmapAndPath *) bitmap)->bitmapquals)
+		if (!match_is_usable(lfirst(cell)))
 			return false;
 	return true;
 }
@@ -173,8 +268,37 @@ is_match_bitmap(const Path *bitmap)
 bool
 match_is_path(const Path *path)
 {
-	return IsA(path, BitmapHeapPath) &&
-		   is_match_bitmap(((const BitmapHeapPath *) path)->bitmapqual);
+	const Path *bitmap =
+		IsA(path, BitmapHeapPath) ? ((const BitmapHeapPath *) path)->bitmapqual : NULL;
+	const Path *first = bitmap;
+
+	while (first != NULL && IsA(first, BitmapOrPath))
+		first = linitial(((const BitmapOrPath *) first)->bitmapquals);
+	return first != NULL && IsA(first, IndexPath) && IS_MATCH_SCAN((const IndexPath *) first) &&
+		   match_is_usable(bitmap);
+}
+
+/* Returns a MatchIndex that may also use the RestrictInfos in `derived`. */
+static IndexOptInfo *
+copy_index(IndexOptInfo *index, const List *derived)
+{
+	IndexOptInfo *copy = palloc(sizeof(MatchIndex));
+
+	*(MatchIndex *) copy = (MatchIndex){*index, index};
+	copy->amhasgetbitmap = true;
+	copy->amhasgettuple = copy->amcanorderbyop = false;
+	SET_COST_ESTIMATOR(copy, estimate_matches);
+	copy->indrestrictinfo = list_concat_copy(derived, index->indrestrictinfo);
+	return copy;
+}
+
+IndexOptInfo *
+match_required_index(PlannerInfo *root, IndexOptInfo *index, const List *used)
+{
+	List *required = list_difference_ptr(key_required_words(index), used);
+
+	return required != NIL ? copy_index(index, derive_conditions(root, index, required, false))
+						   : NULL;
 }
 
 /* Adds the bitmap scans of one index. PostgreSQL makes them for a copy of the table. */
@@ -182,23 +306,13 @@ static void
 add_paths_of_index(PlannerInfo *root, IndexOptInfo *index)
 {
 	RelOptInfo *rel = index->rel;
-	List *own = derive_matches(root, index, false);
-	List *joined = derive_matches(root, index, true);
-	RelOptInfo table;
-	IndexOptInfo *copy;
+	List *own = derive_conditions(root, index, index->indrestrictinfo, false);
+	List *joined = derive_conditions(root, index, rel->joininfo, true);
+	RelOptInfo table = *rel;
 	ListCell *cell;
 
-	if (own == NIL && joined == NIL)
-		return;
-	copy = palloc(sizeof(MatchIndex));
-	*(MatchIndex *) copy = (MatchIndex){*index, index};
-	copy->amhasgetbitmap = true;
-	copy->amhasgettuple = copy->amcanorderbyop = false;
-	SET_COST_ESTIMATOR(copy, estimate_matches);
-	copy->indrestrictinfo = list_concat_copy(own, index->indrestrictinfo);
-	table = *rel;
+	table.indexlist = list_make1(copy_index(index, own));
 	table.baserestrictinfo = list_concat(own, rel->baserestrictinfo); /* for the arms of an OR */
-	table.indexlist = list_make1(copy);
 	table.joininfo = list_concat(joined, rel->joininfo);
 	table.pathlist = table.partial_pathlist = table.ppilist = NIL;
 	table.consider_parallel = false;
@@ -219,10 +333,9 @@ match_paths_add(PlannerInfo *root, RelOptInfo *rel)
 {
 	ListCell *cell;
 
-	/* the planner cannot know how many rows match, but a search is fast for any number */
-	if (!enable_bitmapscan || (limit_stops(root) && search_best_path(root, rel) != NULL))
-		return;
 	foreach (cell, rel->indexlist)
-		if (handler_owns_index(lfirst(cell)))
+		if (handler_owns_index(lfirst(cell)) &&
+			lfirst_node(IndexOptInfo, cell)->opcintype[handler_vector_column(lfirst(cell))] ==
+				TSVECTOROID)
 			add_paths_of_index(root, lfirst(cell));
 }

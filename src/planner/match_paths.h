@@ -1,5 +1,5 @@
 /*
- * match_paths.h: bitmap scans of an inverted index for the condition words <#> query < 0.
+ * match_paths.h: bitmap scans of an inverted index for words @@ query and words <#> query < 0.
  */
 #ifndef HNSWC_MATCH_PATHS_H
 #define HNSWC_MATCH_PATHS_H
@@ -8,9 +8,19 @@
 
 #include "nodes/pathnodes.h"
 
-/* Adds these paths to a table, unless it has a search that a LIMIT stops. */
+/* Adds these paths to a table. */
 extern void match_paths_add(PlannerInfo *root, RelOptInfo *rel);
 /* Returns true if a path is one of them. */
 extern bool match_is_path(const Path *path);
+
+/*
+ * Returns a copy of an index that makes bitmaps for the table's conditions with @@, except the
+ * RestrictInfos in `used`. Returns NULL if it serves none. Under row-level security, the bitmap's
+ * condition is a constant true.
+ */
+extern IndexOptInfo *match_required_index(PlannerInfo *root, IndexOptInfo *index, const List *used);
+
+/* Returns false if a bitmap has a scan of such a copy that lacks a query or a key. */
+extern bool match_is_usable(const Path *bitmap);
 
 #endif /* HNSWC_MATCH_PATHS_H */

@@ -175,7 +175,9 @@ can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 		(IsA(scan, IndexPath) && path_use_may_end_early((const IndexPath *) scan)) ||
 		!repeatable_filter(root, scan))
 		return false;
-	if (exact->pathtype == T_SeqScan || match_is_path(exact))
+	if (exact->pathtype == T_SeqScan || match_is_path(exact) ||
+		(IsA(exact, BitmapHeapPath) && key_required_words(index) != NIL &&
+		 handler_vector_column(index) == 0))
 		return true;
 	if (IsA(exact, IndexPath) ? path_is_unique_lookup(exact) : !IsA(exact, BitmapHeapPath))
 		return false;

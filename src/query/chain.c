@@ -244,9 +244,9 @@ bound_find(Node *condition, Bound *bound)
 	if (strategy == InvalidStrategy || strategy == BTEqualStrategyNumber)
 		return false;
 	bound->is_less = strategy < BTEqualStrategyNumber;
+	bound->is_open = strategy == BTLessStrategyNumber || strategy == BTGreaterStrategyNumber;
 	/* a numeric may differ from the float8 that it is converted to */
-	bound->is_strict = (strategy == BTLessStrategyNumber || strategy == BTGreaterStrategyNumber) &&
-					   exprType(side) != NUMERICOID;
+	bound->is_strict = bound->is_open && exprType(side) != NUMERICOID;
 	if (chain_find(side, &bound->chain))
 		return true;
 	bound->is_less = !bound->is_less;

@@ -66,6 +66,7 @@ typedef struct Bound
 	Chain chain;
 	bool is_less;   /* true for chain < or <= value, false for chain > or >= value */
 	bool is_strict; /* true if a value that equals the other side is known to fail: < or > */
+	bool is_open;   /* the operator is < or >, even if is_strict is false because of a numeric */
 	Node *value;    /* the other side: float8, float4 or numeric; may depend on columns */
 } Bound;
 

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/transam.h"
+#include "catalog/pg_type_d.h"
 #include "executor/executor.h"
 #include "index/column/element.h"
 #include "nodes/makefuncs.h"
@@ -76,7 +77,7 @@ key_is_fixed(Node *condition, Node *key, Oid family, Oid collation, Comparison *
  * not reach the values after the first, so these must not raise an error or run a subquery.
  */
 static bool
-add_arm(KeyUnion *keys, Node *arm, Node *key, Relation index)
+add_arm(FilterKey *keys, Node *arm, Node *key, Relation index)
 {
 	Comparison *found = palloc(sizeof(Comparison));
 
@@ -92,12 +93,38 @@ add_arm(KeyUnion *keys, Node *arm, Node *key, Relation index)
 			!expr_may_fail(found->value, NULL) && !expr_has_param(found->value, PARAM_EXEC));
 }
 
-KeyUnion *
-key_union_find(Node *condition, Relation index, Index table)
+/* Returns the FilterKey for words @@ query, or NULL if an operator is another one. */
+static FilterKey *
+find_required_words(const OpExpr *condition, Relation index, Index table)
 {
+	int column = element_column(index);
+	Comparison *found;
+	FilterKey *keys;
+	Node *words;
+
+	if (index->rd_opcintype[column] != TSVECTOROID || condition->opresulttype != BOOLOID)
+		return NULL;
+	words = key_expression(index, column);
+	ChangeVarNodes(words, 1, (int) table, 0);
+	found = palloc(sizeof(Comparison));
+	if (!comparison_find((Node *) condition, is_key, words, found) ||
+		get_op_opfamily_strategy(found->opno, index->rd_opfamily[column]) !=
+			HNSWC_REQUIRE_STRATEGY ||
+		contain_vars_of_level(found->value, 0) || expr_is_volatile(found->value))
+		return NULL;
+	keys = palloc(sizeof(FilterKey));
+	*keys = (FilterKey){column, list_make1(found)};
+	return keys;
+}
+
+FilterKey *
+filter_key_find(Node *condition, Relation index, Index table)
+{
+	if (IsA(condition, OpExpr))
+		return find_required_words((OpExpr *) condition, index, table);
 	for (int column = 0; is_orclause(condition) && column < element_column(index); column++)
 	{
-		KeyUnion keys = {column};
+		FilterKey keys = {column};
 		Node *key = key_expression(index, column);
 		bool fits = true;
 		ListCell *cell;
@@ -106,34 +133,34 @@ key_union_find(Node *condition, Relation index, Index table)
 		foreach (cell, ((BoolExpr *) condition)->args)
 			fits = fits && add_arm(&keys, lfirst(cell), key, index);
 		if (fits && keys.comparisons != NIL)
-			return memcpy(palloc(sizeof(KeyUnion)), &keys, sizeof(KeyUnion));
+			return memcpy(palloc(sizeof(FilterKey)), &keys, sizeof(FilterKey));
 	}
 	return NULL;
 }
 
 List *
-key_unions_open(PlanState *node, Relation index)
+filter_keys_open(PlanState *node, Relation index)
 {
-	List *unions = NIL;
+	List *found = NIL;
 	ListCell *cell;
 	ListCell *arm;
 
 	foreach (cell, node != NULL ? node->plan->qual : NIL)
 	{
-		KeyUnion *keys = key_union_find(lfirst(cell), index, ((Scan *) node->plan)->scanrelid);
+		FilterKey *keys = filter_key_find(lfirst(cell), index, ((Scan *) node->plan)->scanrelid);
 
 		if (keys == NULL)
 			continue;
 		foreach (arm, keys->comparisons)
 			keys->states = lappend(
 				keys->states, ExecInitExpr((Expr *) ((Comparison *) lfirst(arm))->value, node));
-		unions = lappend(unions, keys);
+		found = lappend(found, keys);
 	}
-	return unions;
+	return found;
 }
 
 ScanKeyData
-key_union_evaluate(const KeyUnion *keys, PlanState *node)
+filter_key_evaluate(const FilterKey *keys, PlanState *node)
 {
 	const Comparison *first = linitial(keys->comparisons);
 	ArrayBuildState *values;
@@ -144,6 +171,18 @@ key_union_evaluate(const KeyUnion *keys, PlanState *node)
 	ListCell *state;
 
 	op_input_types(first->opno, &column_type, &type);
+	if (type == TSQUERYOID)
+	{
+		bool isnull;
+		Datum query =
+			ExecEvalExprSwitchContext(linitial(keys->states), node->ps_ExprContext, &isnull);
+
+		return (ScanKeyData){.sk_flags = isnull ? SK_ISNULL : 0,
+							 .sk_attno = (AttrNumber) (keys->column + 1),
+							 .sk_strategy = HNSWC_REQUIRE_STRATEGY,
+							 .sk_argument =
+								 isnull ? 0 : PointerGetDatum(PG_DETOAST_DATUM_COPY(query))};
+	}
 	/* the operator of an enum accepts any enum */
 	values = initArrayResult(IsPolymorphicType(type) ? getBaseType(exprType(first->column)) : type,
 							 CurrentMemoryContext, false);

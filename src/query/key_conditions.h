@@ -1,8 +1,8 @@
 /*
- * key_conditions.h: the conditions that select values of an index's key column.
+ * key_conditions.h: the conditions by which a scan selects the values of a column of its index.
  *
- * PostgreSQL passes no OR to an index. So an OR such as tenant = $1 OR tenant IS NULL, a key union,
- * stays in the filter of the index scan, and the scan derives a further scan key from it.
+ * PostgreSQL passes no OR to an index, and under row-level security no @@. So such conditions stay
+ * in the filter of the index scan, and the scan derives further scan keys from them.
  */
 #ifndef HNSWC_KEY_CONDITIONS_H
 #define HNSWC_KEY_CONDITIONS_H
@@ -13,14 +13,14 @@
 #include "nodes/execnodes.h"
 #include "query/comparison.h"
 
-/* An OR of conditions that each fix the same key column. */
-typedef struct KeyUnion
+/* An OR of conditions that each fix the same key column (a key union), or words @@ query. */
+typedef struct FilterKey
 {
 	int column;        /* counted from 0 */
 	List *comparisons; /* Comparisons, all with the same operator */
 	bool has_null;     /* an arm is IS NULL */
 	List *states;      /* for a running scan: the ExprStates of the comparisons' values */
-} KeyUnion;
+} FilterKey;
 
 /* Returns a column of an index, counted from 0, as a simplified expression of table 1. */
 extern Node *key_expression(Relation index, int column);
@@ -33,14 +33,14 @@ extern Node *key_expression(Relation index, int column);
  */
 extern bool key_is_fixed(Node *condition, Node *key, Oid family, Oid collation, Comparison *found);
 
-/* Returns the key union that a condition on the table with this number is, or NULL. */
-extern KeyUnion *key_union_find(Node *condition, Relation index, Index table);
-/* Returns the KeyUnions in the filter of an index scan's plan node, which may be NULL. */
-extern List *key_unions_open(PlanState *node, Relation index);
+/* Returns the FilterKey that a condition on the table with this number is, or NULL. */
+extern FilterKey *filter_key_find(Node *condition, Relation index, Index table);
+/* Returns the FilterKeys in the filter of an index scan's plan node, which may be NULL. */
+extern List *filter_keys_open(PlanState *node, Relation index);
 /*
- * Evaluates the values of a running scan's key union, in the current context. The scan key has
- * SK_SEARCHARRAY, and also SK_SEARCHNULL if the null key is selected besides the array's values.
+ * Evaluates the values of a running scan's FilterKey, in the current context. For a key union, the
+ * scan key has SK_SEARCHARRAY, and also SK_SEARCHNULL if the null key is selected, too.
  */
-extern ScanKeyData key_union_evaluate(const KeyUnion *keys, PlanState *node);
+extern ScanKeyData filter_key_evaluate(const FilterKey *keys, PlanState *node);
 
 #endif /* HNSWC_KEY_CONDITIONS_H */

@@ -126,7 +126,7 @@ attach_to_plan(VectorScan *so)
 	if (node != NULL && node->plan->qual != NIL)
 		so->cutoff = cutoff_find(node, so->nodes.order, RelationGetRelid(so->desc->indexRelation));
 	so->quals = included_quals_find(node, so->desc->indexRelation, so->state);
-	so->key_unions = key_unions_open(node, so->desc->indexRelation);
+	so->filter_keys = filter_keys_open(node, so->desc->indexRelation);
 	rows_open(so);
 	MemoryContextSwitchTo(old);
 }
@@ -177,11 +177,11 @@ start_keys(VectorScan *so)
 	ListCell *cell;
 
 	so->nkeys = so->desc->numberOfKeys;
-	so->keys = palloc((so->nkeys + list_length(so->key_unions)) * sizeof(ScanKeyData));
+	so->keys = palloc((so->nkeys + list_length(so->filter_keys)) * sizeof(ScanKeyData));
 	for (int i = 0; i < so->nkeys; i++)
 		so->keys[i] = so->desc->keyData[i];
-	foreach (cell, so->key_unions)
-		so->keys[so->nkeys++] = key_union_evaluate(lfirst(cell), so->nodes.node);
+	foreach (cell, so->filter_keys)
+		so->keys[so->nkeys++] = filter_key_evaluate(lfirst(cell), so->nodes.node);
 }
 
 void

@@ -269,8 +269,8 @@ struct VectorScan
 	/* the search is over: all remaining rows are beyond the cutoff, or already in `output` */
 	bool is_stopped;
 	IncludedQuals *quals; /* conditions on included columns, or NULL */
-	List *key_unions;     /* KeyUnions in the filter */
-	ScanKey keys; /* the conditions on key columns: those of `desc`, and one for each key union */
+	List *filter_keys;    /* FilterKeys */
+	ScanKey keys;         /* the conditions of `desc`, followed by those of `filter_keys` */
 	int nkeys;
 	/* collects the TIDs of the rows that pass the filter from other indexes; or NULL */
 	RowFilter *filter;
@@ -278,6 +278,7 @@ struct VectorScan
 	double nrows;
 	bool is_empty;           /* no row with a vector matches the conditions on key columns */
 	bool rechecks_keys;      /* the search may find rows that fail these conditions (key_set.h) */
+	bool rechecks_words;     /* it may find rows that fail a condition with @@ */
 	CandidateSource *search; /* the search of the index's kind */
 	/* enumerates the rows that pass the filter, or all rows, instead of searching */
 	CandidateSource exact;

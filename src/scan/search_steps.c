@@ -98,8 +98,7 @@ scan_planned_selectivity(const VectorScan *so)
 	if (node == NULL || so->cutoff != NULL)
 		return has_sources ? Min(correct_by_sources(so, INFINITY) / so->nrows, 1) : 1;
 	/* a generic plan knows far less about the keys' rows than the scan does */
-	if (so->state->params.nkeys > 0 && node->plan->qual == NIL && !so->nodes.may_drop &&
-		so->nodes.join == NULL)
+	if (so->nkeys > 0 && node->plan->qual == NIL && !so->nodes.may_drop && so->nodes.join == NULL)
 		return 1;
 	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
 								  : node->plan->plan_rows;

@@ -69,7 +69,7 @@ cost_to_search(const VectorScan *so, double selectivity)
 	wanted = Max(wanted - passed, 1);
 	failing = wanted / selectivity - wanted;
 	/* the keys may have far fewer rows than the table, which other strategies read */
-	if (so->state->params.nkeys > 0)
+	if (so->nkeys > 0)
 		failing = Min(failing, Max(so->nrows - (double) so->counters.examined, 0));
 	return (SearchCost){
 		wanted,

@@ -281,6 +281,35 @@ rows_filter_cost(const VectorScan *so)
 	return table->test_cost + table->buffer_cost / Max(table->ntests, 1);
 }
 
+/* Returns true if the search may find rows that fail an Index Cond with @@. */
+static bool
+rechecks_words(const VectorScan *so)
+{
+	for (int i = 0; i < so->desc->numberOfKeys && so->rechecks_words; i++)
+		if (key_requires_words(&so->keys[i]))
+			return true;
+	return false;
+}
+
+/* Tests these conditions. Unlike the Index Cond itself, it does not compute their queries again. */
+static bool
+words_match(VectorScan *so)
+{
+	ExprContext *context = GetPerTupleExprContext(so->table->estate);
+	MemoryContext old = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
+	bool isnull;
+	Datum words = ExecEvalExpr(so->table->element, context, &isnull);
+	bool matches = !isnull;
+
+	for (ScanKey key = so->keys; key < so->keys + so->desc->numberOfKeys && matches; key++)
+		if (key_requires_words(key))
+			matches = !(key->sk_flags & SK_ISNULL) &&
+					  DatumGetBool(FunctionCall2(&key->sk_func, words, key->sk_argument));
+	MemoryContextSwitchTo(old);
+	ResetExprContext(context);
+	return matches;
+}
+
 RowVerdict
 rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 {
@@ -291,7 +320,7 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 	/* user code must not see invisible rows, or run under a page lock (README, invariant 3) */
 	Assert(!TTS_EMPTY(table->slot) && !page_lock_is_held());
 	Assert(origin != FROM_TID_SET || so->results.tid_set != NULL);
-	if (origin != FROM_INDEX || dist != NULL)
+	if (origin != FROM_INDEX || dist != NULL || rechecks_words(so))
 		prepare_expressions(so);
 	needs_protection = dist != NULL && table->element_has_user_code;
 	/* the planner makes no plan that would run a volatile filter twice: path_may_read_rows() */
@@ -300,6 +329,8 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 		return ROW_FAILS_PREDICATE;
 	so->results.tests.nrows += origin == FROM_INDEX;
 	so->results.tests.nfailed += origin == FROM_INDEX; /* until it has passed */
+	if (origin == FROM_INDEX && rechecks_words(so) && !words_match(so))
+		return ROW_FAILS_CONDITIONS;
 	foreach (cell, open_conditions(so, origin))
 		if (!node_accepts(so, lfirst(cell)))
 			return ROW_FAILS_CONDITIONS;
@@ -378,7 +409,7 @@ is_on_visible_page(VectorScan *so, const ItemPointerData *tid)
 bool
 rows_have_conditions(const VectorScan *so)
 {
-	return open_conditions(so, FROM_INDEX) != NIL ||
+	return open_conditions(so, FROM_INDEX) != NIL || rechecks_words(so) ||
 		   (so->table->tests_filter && so->nodes.node->qual != NULL);
 }
 

@@ -101,14 +101,14 @@ add_from_table(VectorScan *so)
 	internals_stop_cursor(so, &cursor, so->table->slot);
 }
 
-/* Returns true if the scan has an index condition on the vector, which can only be IS NOT NULL. */
+/* Returns true if the scan has a condition on the vector: IS NOT NULL or @@. */
 static bool
 excludes_nulls(const VectorScan *so)
 {
-	int n = so->desc->numberOfKeys;
-
-	/* the conditions are ordered by their columns */
-	return n > 0 && so->desc->keyData[n - 1].sk_attno > so->state->params.nkeys;
+	for (int i = 0; i < so->nkeys; i++)
+		if (so->keys[i].sk_attno > so->state->params.nkeys)
+			return true;
+	return false;
 }
 
 bool

@@ -95,6 +95,12 @@ find_word(const RowTerms *row, const QueryTerms *query, int low, int high, ByteS
 	return low;
 }
 
+int
+bm25_find_word(const RowTerms *row, ByteString word)
+{
+	return find_word(row, NULL, 0, row->n, word);
+}
+
 /* The row and the query skip ahead in turns, so the time depends on the shorter one. */
 bool
 bm25_next_match(const RowTerms *row, const QueryTerms *query, WordMatch *match)

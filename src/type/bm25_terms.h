@@ -23,6 +23,8 @@ typedef struct WordMatch
 
 #define WORD_MATCH_START ((WordMatch){.position = -1})
 
+/* Returns the position of the row's first word that is not less than `word`, or else row->n. */
+extern int bm25_find_word(const RowTerms *row, ByteString word);
 /* Advances to the query's next term that the row has. Returns false at the end. */
 extern bool bm25_next_match(const RowTerms *row, const QueryTerms *query, WordMatch *match);
 /* Returns the score of a row: the sum of bm25_term_score() in the order of the query's terms. */

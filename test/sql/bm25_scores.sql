@@ -31,7 +31,7 @@ CREATE VIEW indexes (index, expression, keys) AS VALUES ('t_plain'::regclass, 'p
 	('t_labeled', 'labeled', 'true'),
 	('t_stripped', $$strip(to_tsvector('simple', title))$$, 'true'),
 	('t_keyed', 'labeled', 'id % 4 IN (1, 3)');
--- A last word with an asterisk is a prefix.
+-- A last word with an asterisk is a whole word and a prefix.
 CREATE FUNCTION weigh(index regclass, query text, k1 float8, b float8) RETURNS bm25_weights STABLE
 RETURN bm25_prefix_query(index, 'simple', replace(query || ' ', '* ', ''), k1, b);
 CREATE VIEW queries (query, k1, b) AS VALUES ('w0', 1.2::float8, 0.75::float8),
@@ -55,7 +55,8 @@ BEGIN
 			sum(f)::float8 / sum(npositions) AS mean_weight FROM lexemes),
 		terms AS (
 			SELECT id, term, place, sum(f) AS f, count(*) AS nwords
-			FROM unnest(string_to_array($2, ' ')) WITH ORDINALITY q (term, place)
+			FROM string_to_table(regexp_replace($2, '(\w+)\*', '\1 \1*'), ' ')
+				WITH ORDINALITY q (term, place)
 				JOIN lexemes ON lexeme LIKE replace(term, '*', '%%') GROUP BY 1, 2, 3),
 		matches AS (
 			SELECT id, f, least(sum(nwords) OVER (PARTITION BY place), nrows)::float8 AS n,

@@ -35,7 +35,8 @@ sub old_release
 {
 	my ($release, $name, $version) = @_;
 	my $library = $name eq 'vector' ? 'hnswc' : $name;
-	my @steps = grep { beside_pgvector() || $_ ge $release } qw(1.2.0 1.1.0 1.0.0);
+	my @steps = grep { (beside_pgvector() && $release lt '1.3.0') || $_ ge $release }
+		qw(1.3.0 1.2.0 1.1.0 1.0.0);
 	push @steps, $release if $release lt '0.6.0';
 	return
 		  "\\set extension $name\n\\set library '\$libdir/$library'\n"
@@ -217,6 +218,20 @@ foreach my $case ([ $cases[0][0], '1.2.0' ], @cases > 1 ? [qw(vector 0.8.10200)]
 	is_deeply(objects($name), $wanted, "@$case: it gives the objects of a new installation");
 	like($before, qr/^t_idx\|\d+\|300$/m, "@$case: the view has listed the indexes");
 	is(sql('TABLE files'), $before, "@$case: they have the same files and rows");
+}
+
+# The update from 1.3.0 lets existing indexes answer @@.
+foreach my $case ([ $cases[0][0], '1.3.0' ], @cases > 1 ? [qw(vector 0.8.10300)] : ())
+{
+	my ($name) = @$case;
+	my $plan = q{SET enable_seqscan = off; EXPLAIN SELECT FROM notes WHERE words @@ 'a';};
+	create($name, "from_1_3_$name");
+	my $wanted = objects($name);
+	sql(old_release('1.3.0', @$case));
+	sql('CREATE TABLE notes (words tsvector); CREATE INDEX ON notes USING inverted (words)');
+	like(sql($plan), qr/Seq Scan/, "@$case: the plans stay until the update");
+	like(sql("ALTER EXTENSION $name UPDATE; $plan"), qr/Bitmap/, "@$case: then it is used");
+	is_deeply(objects($name), $wanted, "@$case: it gives the objects of a new installation");
 }
 
 # The update runs as superuser, in a schema where other users may have created objects.

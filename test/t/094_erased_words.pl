@@ -143,4 +143,13 @@ foreach my $part (qw(pending dictionary lists))
 }
 $stopper->quit;
 
+# Zeroing a free page does not log its contents, so the WAL is about the size of the new segments.
+my ($wal, $size) = split /\|/, sql(
+	q{CREATE TABLE logged AS SELECT id, words FROM source;
+	CREATE INDEX logged_idx ON logged USING inverted (words);
+	DELETE FROM logged WHERE id % 100 = 0;
+	SELECT pg_current_wal_insert_lsn() AS start, pg_relation_size('logged_idx') AS size \gset
+	VACUUM (INDEX_CLEANUP on) logged;
+	SELECT pg_current_wal_insert_lsn() - :'start', :size});
+cmp_ok($wal, '<', 1.3 * $size, "VACUUM logs $wal bytes for an index of $size");
 done_testing();

@@ -10,6 +10,7 @@
 
 #include "postgres.h"
 
+#include "access/skey.h"
 #include "access/genam.h"
 #include "compat.h"
 #include "fmgr.h"
@@ -30,6 +31,16 @@ struct IndexKind;
 #define HNSWC_DISTANCE_STRATEGY 1
 /* Strategy number of the equality operator in the class of a key column. */
 #define HNSWC_EQUAL_STRATEGY 2
+/* The strategy number of tsvector @@ tsquery. */
+#define HNSWC_REQUIRE_STRATEGY 8
+
+/* Returns true if a scan key is words @@ query, with a single query. */
+static inline bool
+key_requires_words(const ScanKeyData *key)
+{
+	return key->sk_strategy == HNSWC_REQUIRE_STRATEGY && !(key->sk_flags & SK_SEARCHARRAY);
+}
+
 
 /* Maximum number of vectors of a row, because an index stores their positions in 16 bits. */
 #define ELEMENT_MAX_VECTORS (PG_UINT16_MAX + 1)

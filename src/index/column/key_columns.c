@@ -358,7 +358,7 @@ read_condition(Relation index, const KeyColumn *key_column, ScanKey key)
 	}
 	column = column_for_type(index, key_column, key->sk_subtype);
 	choices = condition.choices = palloc((nvalues + 1) * sizeof(KeyChoice));
-	/* see key_union_evaluate() */
+	/* see filter_key_evaluate() */
 	if (key->sk_flags & SK_SEARCHNULL)
 		choices[n++] = (KeyChoice){.isnull = true, .bits = NULL_BITS};
 	for (int i = 0; i < nvalues; i++)

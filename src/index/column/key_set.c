@@ -105,7 +105,7 @@ read_condition(const OrderedColumn *column, const ScanKeyData *key, bool *is_los
 						  &nvalues);
 	}
 	list = list_for(nvalues + 1);
-	/* see key_union_evaluate() */
+	/* see filter_key_evaluate() */
 	if (key->sk_flags & SK_SEARCHNULL)
 		list.ranges[list.n++] = whole_list(column, false, true).ranges[0];
 	for (int i = 0; i < nvalues; i++)

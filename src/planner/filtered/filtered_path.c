@@ -25,6 +25,8 @@
 #include "optimizer/paths.h"
 #include "optimizer/restrictinfo.h"
 #include "planner/filtered/filtered.h"
+#include "planner/key_paths.h"
+#include "planner/match_paths.h"
 #include "planner/path_use.h"
 #include "planner/path.h"
 #include "planner/standard_paths.h"
@@ -70,7 +72,7 @@ is_predicate_safe(const IndexOptInfo *index)
  * in `more` are added to the clauses that the indexes may use, and those in `used` are removed.
  */
 static List *
-bitmap_indexes(const RelOptInfo *rel, const List *more, const List *used)
+bitmap_indexes(PlannerInfo *root, const RelOptInfo *rel, const List *more, const List *used)
 {
 	List *indexes = NIL;
 	ListCell *cell;
@@ -78,17 +80,17 @@ bitmap_indexes(const RelOptInfo *rel, const List *more, const List *used)
 	foreach (cell, rel->indexlist)
 	{
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
+		IndexOptInfo *copy = NULL;
 
-		if (info->amhasgetbitmap && !handler_owns_index(info) && is_predicate_safe(info))
-		{
-			IndexOptInfo *copy = makeNode(IndexOptInfo);
-
-			*copy = *info;
-			copy->amhasgettuple = false;
-			copy->indrestrictinfo =
-				list_concat(list_difference_ptr(info->indrestrictinfo, used), more);
-			indexes = lappend(indexes, copy);
-		}
+		if (handler_owns_index(info))
+			copy = match_required_index(root, info, used);
+		else if (info->amhasgetbitmap)
+			copy = memcpy(makeNode(IndexOptInfo), info, sizeof(IndexOptInfo));
+		if (copy == NULL || !is_predicate_safe(info))
+			continue;
+		copy->amhasgettuple = false;
+		copy->indrestrictinfo = list_concat(list_difference_ptr(copy->indrestrictinfo, used), more);
+		indexes = lappend(indexes, copy);
 	}
 	return indexes;
 }
@@ -108,11 +110,12 @@ find_bitmap(PlannerInfo *root, const RelOptInfo *rel, Expr *condition, const Lis
 	foreach (cell, make_ands_implicit(condition))
 		more = lappend(more, make_simple_restrictinfo(root, lfirst(cell)));
 	copy.baserestrictinfo = list_concat(list_difference_ptr(rel->baserestrictinfo, used), more);
-	foreach (cell, standard_paths_of_indexes(root, &copy, bitmap_indexes(rel, more, used)))
+	foreach (cell, standard_paths_of_indexes(root, &copy, bitmap_indexes(root, rel, more, used)))
 	{
 		Path *path = lfirst(cell);
 
-		if (IsA(path, BitmapHeapPath) && path->param_info == NULL)
+		if (IsA(path, BitmapHeapPath) && path->param_info == NULL &&
+			match_is_usable(((BitmapHeapPath *) path)->bitmapqual))
 			return ((BitmapHeapPath *) path)->bitmapqual;
 	}
 	return NULL;
@@ -165,12 +168,13 @@ new_inputs(Path *bitmap, const List *known)
 
 /*
  * Finds a bitmap for each condition that an index serves, beginning with those that PostgreSQL
- * would choose. Estimates may be wrong, so the executor decides which of them it reads.
+ * would choose. Estimates may be wrong, so the executor decides which of them it reads. The search
+ * itself tests the RestrictInfos in `applied`.
  */
 static Bitmaps
-find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
+find_bitmaps(PlannerInfo *root, const RelOptInfo *rel, const List *applied)
 {
-	List *guarded = filtered_guarded_conditions(root, rel);
+	List *guarded = list_concat(filtered_guarded_conditions(root, rel), applied);
 	Bitmaps found = {.usual = find_bitmap(root, rel, NULL, guarded)};
 	ListCell *cell;
 
@@ -339,7 +343,6 @@ filtered_path_index(const Path *path, OpExpr **distance)
 void
 filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 {
-	Bitmaps bitmaps = {0};
 	ListCell *cell;
 
 	/* enable_bitmapscan does not count: frameworks turn it off to get the vector index */
@@ -350,6 +353,7 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 	{
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
 		IndexPath *plain;
+		Bitmaps bitmaps;
 
 		/*
 		 * Among others, skip indexes that have key columns. They already filter by those columns,
@@ -361,10 +365,8 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		plain = path_by_distance(root, rel, info);
 		if (plain == NULL || !path_may_read_rows(root, plain))
 			continue;
-		if (bitmaps.usual == NULL)
-			bitmaps = find_bitmaps(root, rel);
-		if (bitmaps.usual == NULL)
-			return;
-		add_filtered_path(root, rel, plain, &bitmaps);
+		bitmaps = find_bitmaps(root, rel, key_required_words(info));
+		if (bitmaps.usual != NULL)
+			add_filtered_path(root, rel, plain, &bitmaps);
 	}
 }

@@ -220,10 +220,13 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 		int n = (int) list_nth_oid(plan->custom_private, 2 + node->nchildren++);
 
 		child->plan = lfirst(cell);
-		child->source.conditions =
-			ExecInitQual(list_truncate(list_copy(conditions), n), &css->ss.ps);
-		if (n > 0)
+		/* a constant stands for a condition that has to wait for the policies (match_paths.h) */
+		if (n > 1 || (n == 1 && !IsA(linitial(conditions), Const)))
+		{
+			child->source.conditions =
+				ExecInitQual(list_truncate(list_copy(conditions), n), &css->ss.ps);
 			node->filter.conditions = lappend(node->filter.conditions, child->source.conditions);
+		}
 		conditions = list_copy_tail(conditions, n);
 	}
 	node->guards = ExecInitExprList(lthird(plan->custom_exprs), &css->ss.ps);
