@@ -441,6 +441,7 @@ graph_start(VectorScan *so)
 	int by_default;
 
 	reader_init(&graph->pages->reader, so->desc->indexRelation, so->state);
+	so->exact.row_cost = row_source_is_lazy(so) ? COST_OF_RANKED_ROW : 0;
 	centroids_load(&graph->pages->reader);
 	/* no vector of the common length is farther from the centroid than twice that */
 	if (query->given)

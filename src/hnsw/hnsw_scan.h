@@ -18,6 +18,8 @@
 
 /* Cost of finding the element of a row by the row map, and estimating its distance. */
 #define COST_OF_MAPPED_ROW 0.8
+/* Cost of each further row that a pre-filter by 1-bit codes returns: it reads some elements. */
+#define COST_OF_RANKED_ROW 50.0
 
 /* The graphs that a scan searches: one, or one for each key that its conditions select. */
 typedef struct ScanGraphs

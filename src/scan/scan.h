@@ -40,7 +40,7 @@ typedef struct CandidateSource
 	/*
 	 * Returns the expected cost (strategy.h) of a call of advance() that has to find `wanted` more
 	 * rows that pass the filter, if the fraction `selectivity` of all rows passes. Only the
-	 * approximate search sets this function and the three costs below.
+	 * approximate search sets this function and the three costs below, and a pre-filter `row_cost`.
 	 */
 	double (*first_cost)(const VectorScan *so, double wanted, double selectivity);
 	double entry_cost;    /* cost of each entry that is counted in ScanCounters.entries */

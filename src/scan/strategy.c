@@ -23,6 +23,8 @@
 #define TOLERANCE 2
 /* A pre-filter reviews its TID set whenever its failed tests have grown by this factor. */
 #define REVIEW_GROWTH 1.25
+/* After this fraction of its rows, a pre-filter has done nearly all work of ranking the others. */
+#define MAX_RANKED_SHARE 0.06
 /*
  * Selectivity below which rows are prechecked. A row that passes is fetched and joined twice, so
  * this pays only if most rows fail.
@@ -159,12 +161,20 @@ passing_in_tid_set(const VectorScan *so, bool optimistic)
 					  Min(planned, 1), optimistic);
 }
 
-/* Returns the cost of the nearest rows of a TID set that fail, if the fraction `passing` passes. */
+/*
+ * Returns the cost of finishing with a TID set of `rows` rows, of which the fraction `passing`
+ * passes: by a pre-filter, or by a search if that is still possible and cheaper. Ordering the set
+ * costs `ordering`.
+ */
 static double
-cost_of_failures(const VectorScan *so, SearchCost cost, double rows, double passing)
+cost_with_tid_set(const VectorScan *so, SearchCost cost, double rows, double passing,
+				  double ordering)
 {
-	return Min(cost.wanted / Min(passing, 1) - cost.wanted, rows) *
-		   (cost_of_test(so) + so->search->row_cost);
+	double failing = Min(cost.wanted / Min(passing, 1) - cost.wanted, rows);
+	double prefilter = ordering + Min(failing, rows * MAX_RANKED_SHARE) * so->exact.row_cost;
+
+	return (so->source == &so->exact ? prefilter : Min(prefilter, cost.search)) +
+		   failing * (cost_of_test(so) + so->search->row_cost);
 }
 
 /*
@@ -184,8 +194,8 @@ gain_of_tid_set(const VectorScan *so, double rows, double passing, bool optimist
 	{
 		past = so->results.tests.nfailed * cost_of_test(so);
 		rest =
-			(so->source == &so->exact ? 0 : Min(cost.search, scan_prefilter_cost(so))) +
-			cost_of_failures(so, cost, (double) present->nrows, passing_in_tid_set(so, optimistic));
+			cost_with_tid_set(so, cost, (double) present->nrows, passing_in_tid_set(so, optimistic),
+							  so->source == &so->exact ? 0 : scan_prefilter_cost(so));
 	}
 	/*
 	 * If a condition such as "distance < 0.5" may end the search at any time, there is no forecast.
@@ -194,8 +204,9 @@ gain_of_tid_set(const VectorScan *so, double rows, double passing, bool optimist
 	if (so->source != NULL && scan_may_end_soon(so) &&
 		!(so->counters.rounds > 1 && full_scan_is_due(so)))
 		return past - prefilter;
-	return Max(rest, past) - (so->source == &so->exact ? prefilter : Min(prefilter, cost.search)) -
-		   cost_of_failures(so, cost, rows, passing);
+	if (present == NULL && so->counters.rounds <= 1)
+		past = 0; /* each search needs its first step */
+	return Max(rest, past) - cost_with_tid_set(so, cost, rows, passing, prefilter);
 }
 
 /* Returns the fraction of the table that a source is expected to find. */

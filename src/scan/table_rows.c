@@ -38,7 +38,7 @@
 #define MAX_FILTER_OPERATORS 100
 /* A sample ends after this number of rows, or when SAMPLE_PASSING of them have passed. */
 #define SAMPLE_ROWS 128
-#define SAMPLE_PASSING 12
+#define SAMPLE_PASSING 10
 /* Cost of fetching a row of the sample, which is usually in the CPU's cache. */
 #define COST_OF_SAMPLED_ROW 2.0
 
