@@ -591,6 +591,11 @@ typedef struct BitmapPages
 	} while (0)
 #define CHECKED_USER(query, rte) \
 	(list_nth_node(RTEPermissionInfo, (query)->rteperminfos, (rte)->perminfoindex - 1)->checkAsUser)
+#define PLANNED_USER(stmt, rte)                                                          \
+	((rte)->perminfoindex == 0                                                           \
+		 ? InvalidOid                                                                    \
+		 : list_nth_node(RTEPermissionInfo, (stmt)->permInfos, (rte)->perminfoindex - 1) \
+			   ->checkAsUser)
 #define SET_CHECKED_USER(query, rte, user)                                             \
 	do                                                                                 \
 	{                                                                                  \
@@ -625,6 +630,7 @@ drop_idle_permissions(PlannedStmt *stmt)
 #else
 #define COPY_PERMISSIONS(rte, from, to) ((void) (rte))
 #define CHECKED_USER(query, rte) ((rte)->checkAsUser)
+#define PLANNED_USER(stmt, rte) ((rte)->checkAsUser)
 #define SET_CHECKED_USER(query, rte, user) ((rte)->checkAsUser = (user))
 #define COMBINE_TABLES(query, other) \
 	((query)->rtable = list_concat((query)->rtable, (other)->rtable))

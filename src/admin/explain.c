@@ -56,6 +56,8 @@ explain_node(PlanState *node, List *ancestors, const char *relationship, const c
 		explain_text(&counters, es);
 	else
 		explain_properties(&counters, es);
+	if (counters.hint != NULL)
+		ExplainPropertyText("Hint", counters.hint, es);
 }
 
 void

@@ -45,6 +45,8 @@ hnswc_last_scan(PG_FUNCTION_ARGS)
 	details_add_number(&details, "nodes", counters->entries);
 	details_add_number(&details, "out_of_order", counters->out_of_order);
 	details_add_number(&details, "full_scan_rows", counters->full_scan_rows);
+	if (counters->hint != NULL)
+		details_add_text(&details, "hint", counters->hint);
 	row_add(&row, details_jsonb(&details));
 	return row_finish(&row);
 }

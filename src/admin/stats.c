@@ -19,12 +19,15 @@
 #include "commands/defrem.h"
 #include "executor/executor.h"
 #include "index/column/definition.h"
+#include "library.h"
 #include "miscadmin.h"
+#include "planner/planner.h"
 #include "quantize/metric.h"
 #include "query/expression.h"
 #include "query/subtransaction.h"
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
@@ -129,6 +132,21 @@ advise_if_unbuildable(IndexStats *stats, Relation index)
 					"TRUNCATE and the restore of a dump fail. The error of REINDEX has a hint.";
 }
 
+/* Adds the advice to drop a pgvector index that this one replaces. */
+static void
+advise_if_replacing(IndexStats *stats, Relation index)
+{
+	Oid replaced = this_library->follows_pgvector ? pgvector_find_replaced(index) : InvalidOid;
+	const char *name = OidIsValid(replaced) ? get_rel_name(replaced) : NULL;
+
+	if (name != NULL)
+		stats->advice = psprintf(
+			"%s%sDrop pgvector's index %s, which this one replaces, because it slows down writes. "
+			"Then give this index its name, so that the application does not create it again.",
+			stats->advice != NULL ? stats->advice : "", stats->advice != NULL ? " " : "",
+			quote_identifier(name));
+}
+
 /* Adds the details that all kinds of index have. */
 static void
 add_common_details(IndexStats *stats, Relation index)
@@ -200,6 +218,7 @@ add_counts(ResultRow *row, Relation index, bool exact, const IndexTarget *target
 		stats_advise_reindex(&stats,
 							 "Null or zero vectors that have since been removed from the table "
 							 "still prevent queries in descending order from using the index.");
+	advise_if_replacing(&stats, index);
 	advise_if_unbuildable(&stats, index);
 	add_common_details(&stats, index);
 	row_add(row, Int32GetDatum((int32) version));

@@ -20,6 +20,7 @@
 #include "pgstat.h"
 #include "query/hidden_rows.h"
 #include "scan/scan.h"
+#include "scan/table_rows.h"
 #include "storage/bufmgr.h"
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
@@ -28,6 +29,14 @@ IndexScanDesc
 hnswbeginscan(Relation index, int nkeys, int norderbys)
 {
 	return scan_begin(index, nkeys, norderbys);
+}
+
+/* Completes the counters of a search that ends, and publishes them. */
+static void
+end_search(VectorScan *so)
+{
+	so->counters.hint = rows_hint(so);
+	counters_end(so->desc->indexRelation, &so->counters, so->order.nreturned);
 }
 
 void
@@ -58,7 +67,7 @@ hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys, int no
 							   RelationGetRelationName(index))));
 	if (scan_is_started(so))
 	{
-		counters_end(scan->indexRelation, &so->counters);
+		end_search(so);
 		counters_add(&so->totals, &so->counters);
 		scan_reset(so);
 	}
@@ -70,7 +79,7 @@ hnswendscan(IndexScanDesc scan)
 	VectorScan *so = (VectorScan *) scan->opaque;
 
 	if (scan_is_started(so))
-		counters_end(scan->indexRelation, &so->counters);
+		end_search(so);
 	scan_close(so);
 	scan->opaque = NULL;
 }
@@ -109,13 +118,16 @@ hnswgettuple(IndexScanDesc scan, ScanDirection dir)
 bool
 scan_counters(IndexScanDesc scan, ScanCounters *counters)
 {
-	const VectorScan *so;
+	VectorScan *so;
 
 	if (scan == NULL || scan->indexRelation->rd_indam->amgettuple != hnswgettuple)
 		return false;
-	so = (const VectorScan *) scan->opaque;
+	so = (VectorScan *) scan->opaque;
 	*counters = so->totals;
 	if (scan_is_started(so))
+	{
+		so->counters.hint = rows_hint(so);
 		counters_add(counters, &so->counters);
+	}
 	return OidIsValid(counters->index) && !hidden_rows_possible(counters->index);
 }

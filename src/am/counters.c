@@ -9,13 +9,18 @@
 #include <limits.h>
 
 #include "am/counters.h"
+#include "catalog/partition.h"
 #include "index/kind.h"
 #include "utils/guc.h"
+#include "utils/memutils.h"
 
 ScanCounters last_scan;
 
 /* The setting hnswc.log_min_duration, in milliseconds; negative: off. */
 static double log_min_duration = -1;
+static bool log_missing_indexes = true;
+/* The indexes for which this session has logged a hint. A partitioned one counts once. */
+static List *hinted_indexes = NIL;
 
 void
 counters_init(void)
@@ -25,6 +30,10 @@ counters_init(void)
 		"Sets the minimum execution time above which index scans are logged.",
 		"Only the time spent in the index counts. 0 logs all scans, and -1 disables logging.",
 		&log_min_duration, -1, -1, INT_MAX, PGC_SUSET, GUC_UNIT_MS, NULL, NULL, NULL);
+	DefineCustomBoolVariable("hnswc.log_missing_indexes",
+							 "Logs the indexes that the filter of a slow search lacks.",
+							 "Each session logs at most one hint for each searched index.",
+							 &log_missing_indexes, true, PGC_SUSET, 0, NULL, NULL, NULL);
 }
 
 const char *
@@ -61,6 +70,34 @@ log_scan(Relation index, const ScanCounters *counters)
 							counters->table_rows, counters->blocks_hit, counters->blocks_read)));
 }
 
+/* Returns a count with a comma between its thousands. */
+static char *
+grouped(int64 n)
+{
+	return n < 1000 ? psprintf("%d", (int) n)
+					: psprintf("%s,%03d", grouped(n / 1000), (int) (n % 1000));
+}
+
+/* The statement and its context may have the compared values, and a client may be restricted. */
+static void
+log_hint(Relation index, const ScanCounters *counters, int64 nreturned)
+{
+	Oid oid = RelationGetRelid(index);
+	List *parents = index->rd_rel->relispartition ? get_partition_ancestors(oid) : NIL;
+	MemoryContext old;
+
+	oid = parents != NIL ? llast_oid(parents) : oid;
+	if (list_member_oid(hinted_indexes, oid))
+		return;
+	old = MemoryContextSwitchTo(TopMemoryContext);
+	hinted_indexes = lappend_oid(hinted_indexes, oid);
+	MemoryContextSwitchTo(old);
+	ereport(LOG_SERVER_ONLY,
+			(errmsg("search of index \"%s\" tested %s rows to return %s",
+					RelationGetRelationName(index), grouped(counters->tested), grouped(nreturned)),
+			 errhint("%s", counters->hint), errhidestmt(true), errhidecontext(true)));
+}
+
 void
 counters_add(ScanCounters *totals, const ScanCounters *counters)
 {
@@ -73,6 +110,7 @@ counters_add(ScanCounters *totals, const ScanCounters *counters)
 	sums.out_of_order += totals->out_of_order;
 	sums.full_scan_rows += totals->full_scan_rows;
 	sums.table_rows += totals->table_rows;
+	sums.hint = sums.hint != NULL ? sums.hint : totals->hint;
 	*totals = sums;
 }
 
@@ -102,9 +140,16 @@ counters_leave(ScanCounters *counters, const ScanCall *call)
 }
 
 void
-counters_end(Relation index, const ScanCounters *counters)
+counters_end(Relation index, const ScanCounters *counters, int64 nreturned)
 {
+	char *hint = counters->hint ? MemoryContextStrdup(TopMemoryContext, counters->hint) : NULL;
+
+	if (last_scan.hint != NULL)
+		pfree(unconstify(char *, last_scan.hint));
 	last_scan = *counters;
+	last_scan.hint = hint;
+	if (hint != NULL && log_missing_indexes)
+		log_hint(index, counters, nreturned);
 	if (counters->timed && log_min_duration >= 0 && counters->milliseconds >= log_min_duration)
 		log_scan(index, counters);
 }

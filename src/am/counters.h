@@ -21,7 +21,7 @@ typedef struct ScanCall
 /* The counters of the scan that ended last in this session. */
 extern ScanCounters last_scan;
 
-/* Defines the setting hnswc.log_min_duration. */
+/* Defines the settings hnswc.log_min_duration and hnswc.log_missing_indexes. */
 extern void counters_init(void);
 /* Returns the name of the scan's strategy, such as "graph". May allocate in the current context. */
 extern const char *counters_strategy(const ScanCounters *counters);
@@ -36,7 +36,10 @@ extern void counters_leave(ScanCounters *counters, const ScanCall *call);
  */
 extern void counters_add(ScanCounters *totals, const ScanCounters *counters);
 
-/* Copies the counters of a scan that ends to last_scan, and logs them if the scan was slow. */
-extern void counters_end(Relation index, const ScanCounters *counters);
+/*
+ * Copies the counters of a scan that ends to last_scan. Logs them if the scan was slow, and logs
+ * its hint. `nreturned` is the number of rows that the executor has fetched.
+ */
+extern void counters_end(Relation index, const ScanCounters *counters, int64 nreturned);
 
 #endif /* HNSWC_COUNTERS_H */

@@ -9,8 +9,11 @@
  */
 #include "postgres.h"
 
+#include "access/relation.h"
 #include "am/am.h"
+#include "catalog/partition.h"
 #include "commands/defrem.h"
+#include "index/column/definition.h"
 #include "index/column/element.h"
 #include "library.h"
 #include "optimizer/pathnode.h"
@@ -20,21 +23,40 @@
 #include "planner/planner.h"
 #include "planner/standard_paths.h"
 #include "utils/lsyscache.h"
+#include "utils/syscache.h"
+
+static bool
+is_pgvector_method(Oid method)
+{
+	return method == get_am_oid(this_library->pgvector_methods[KIND_GRAPH], true) ||
+		   method == get_am_oid(this_library->pgvector_methods[KIND_LISTS], true);
+}
 
 static bool
 is_of_pgvector(const IndexOptInfo *index)
 {
-	return !index->amhasgetbitmap && !handler_owns_index(index) &&
-		   (index->relam == get_am_oid(this_library->pgvector_methods[KIND_GRAPH], true) ||
-			index->relam == get_am_oid(this_library->pgvector_methods[KIND_LISTS], true));
+	return !index->amhasgetbitmap && !handler_owns_index(index) && is_pgvector_method(index->relam);
 }
 
 /* Returns the distance operator of an index's first column, if that column is a vector. */
 static Oid
-first_operator(const IndexOptInfo *index)
+first_operator(Oid index)
 {
-	return get_opfamily_member(index->opfamily[0], index->opcintype[0], index->opcintype[0],
-							   HNSWC_DISTANCE_STRATEGY);
+	Oid family;
+	Oid type;
+
+	return get_opclass_opfamily_and_input_type(get_index_column_opclass(index, 1), &family, &type)
+			   ? get_opfamily_member(family, type, type, HNSWC_DISTANCE_STRATEGY)
+			   : InvalidOid;
+}
+
+/* Returns true if one of our indexes replaces one of pgvector's. Locks neither. */
+static bool
+replaces(Oid own, Oid theirs)
+{
+	return first_operator(own) == first_operator(theirs) &&
+		   equal(definition_first_column(own), definition_first_column(theirs)) &&
+		   equal(definition_predicate(own), definition_predicate(theirs));
 }
 
 void
@@ -46,11 +68,33 @@ pgvector_hide_replaced(const RelOptInfo *rel, const IndexOptInfo *own)
 	{
 		IndexOptInfo *index = lfirst_node(IndexOptInfo, cell);
 
-		if (is_of_pgvector(index) && equal(own->indpred, index->indpred) &&
-			equal(linitial(own->indextlist), linitial(index->indextlist)) &&
-			first_operator(own) == first_operator(index))
+		if (is_of_pgvector(index) && replaces(own->indexoid, index->indexoid))
 			index->amcanorderbyop = false;
 	}
+}
+
+Oid
+pgvector_find_replaced(Relation own)
+{
+	Relation table = relation_open(own->rd_index->indrelid, NoLock);
+	List *indexes = RelationGetIndexList(table);
+	ListCell *cell;
+
+	relation_close(table, NoLock);
+	foreach (cell, indexes)
+	{
+		Oid index = lfirst_oid(cell);
+		HeapTuple tuple = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(index));
+		const FormData_pg_class *form = tuple != NULL ? (Form_pg_class) GETSTRUCT(tuple) : NULL;
+		List *parents;
+
+		if (form == NULL || !is_pgvector_method(form->relam) ||
+			!replaces(RelationGetRelid(own), index))
+			continue;
+		parents = form->relispartition ? get_partition_ancestors(index) : NIL;
+		return parents != NIL ? llast_oid(parents) : index;
+	}
+	return InvalidOid;
 }
 
 /*

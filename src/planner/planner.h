@@ -45,6 +45,12 @@ extern void pages_choose_path(PlannerInfo *root, RelOptInfo *output);
 extern void pgvector_hide_replaced(const RelOptInfo *rel, const IndexOptInfo *own);
 
 /*
+ * Returns a pgvector index that `own` replaces in this way, or the partitioned index that it is a
+ * part of. Returns InvalidOid if there is none. The table must be locked.
+ */
+extern Oid pgvector_find_replaced(Relation own);
+
+/*
  * Restores the ordered scans of pgvector's indexes, which pgvector_hide_replaced() has disabled, if
  * this extension's indexes cannot serve the query, or if the partitions of a table would use a mix
  * of both. Call it after this extension's paths have been added.

@@ -31,6 +31,9 @@ typedef struct ScanCounters
 	int64 full_scan_rows; /* index entries read by a full index scan, in physical order */
 	int64 table_rows;     /* heap rows read by the access method, not by the executor */
 	int64 table_vectors;  /* vectors taken from heap rows, to estimate the work done */
+	int64 tested;         /* rows for which the scan has evaluated the plan node's filter */
+	int64 rejected;       /* those that have failed it */
+	const char *hint;     /* commands that create the indexes which the filter lacks, or NULL */
 	int64 blocks_hit;     /* buffer hits in the index, and in the table if the scan reads it */
 	int64 blocks_read;
 	bool timed;          /* the time is measured, because slow scans are logged */

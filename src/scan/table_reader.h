@@ -7,6 +7,7 @@
 #include "postgres.h"
 
 #include "index/toast_reader.h"
+#include "query/missing_indexes.h"
 #include "scan/table_rows.h"
 
 /* A scan's state for fetching table rows, testing them, and computing their exact distances. */
@@ -22,8 +23,9 @@ struct TableReader
 	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
 	/* next TID of so->results.tid_set to return, if a NULL or zero query vector allows any order */
 	TidCursor unordered;
-	double ntests;          /* evaluations of the filter */
-	List *index_conditions; /* the ExprState of an Index Cond, if there is one */
+	MissingIndexes *missing; /* NULL until the filter has rejected many rows */
+	double ntests;           /* evaluations of the filter */
+	List *index_conditions;  /* the ExprState of an Index Cond, if there is one */
 	/* cached result of filter_cost_of_row(), or 0, and the number of open conditions in it */
 	double test_cost;
 	int ncosted;

@@ -41,6 +41,13 @@
 #define SAMPLE_PASSING 10
 /* Cost of fetching a row of the sample, which is usually in the CPU's cache. */
 #define COST_OF_SAMPLED_ROW 2.0
+/*
+ * A scan gets a hint if its filter rejects this many rows, and this many for each row of its LIMIT.
+ * From half of the first number on, every HINT_SAMPLE_STEP-th rejected row is sampled.
+ */
+#define HINT_REJECTED 2000
+#define HINT_REJECTED_PER_ROW 100
+#define HINT_SAMPLE_STEP 23
 
 void
 rows_open(VectorScan *so)
@@ -199,6 +206,33 @@ node_accepts(VectorScan *so, ExprState *conditions)
 }
 
 /*
+ * Passes a rejected row to so->table->missing. A search of an index with key columns cannot be
+ * combined with other indexes, so it gets no hint.
+ */
+static pg_noinline void
+sample_rejected(VectorScan *so)
+{
+	TableReader *table = so->table;
+
+	if (element_column(so->desc->indexRelation) > 0)
+		return;
+	if (table->missing == NULL)
+		table->missing = missing_indexes_open((ScanState *) so->nodes.node);
+	missing_indexes_sample(table->missing, table->node_context);
+}
+
+const char *
+rows_hint(const VectorScan *so)
+{
+	double rejected = (double) so->counters.rejected;
+
+	if (so->table->missing == NULL ||
+		rejected < Max(HINT_REJECTED, HINT_REJECTED_PER_ROW * so->order.first))
+		return NULL;
+	return missing_indexes_hint(so->table->missing, 1 - rejected / so->counters.tested);
+}
+
+/*
  * Evaluates the plan node's filter, and adds up the cost of the buffers that it reads. The first
  * evaluation is not counted, because it may also fill caches.
  */
@@ -210,6 +244,10 @@ filter_accepts(VectorScan *so)
 
 	if (so->table->ntests++ > 0)
 		so->table->buffer_cost += cost_of_buffers() - before;
+	so->counters.tested++;
+	if (!passes && ++so->counters.rejected > HINT_REJECTED / 2 &&
+		so->counters.rejected % HINT_SAMPLE_STEP == 0)
+		sample_rejected(so);
 	return passes;
 }
 

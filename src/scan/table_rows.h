@@ -43,6 +43,11 @@ extern bool rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid
  * of at most `budget`. Returns false if they are unknown or costly, or have been sampled.
  */
 extern bool rows_sample(VectorScan *so, TidSource *source, double budget);
+/*
+ * If the filter has rejected many rows, returns the CREATE INDEX commands that would spare the scan
+ * most of them. Otherwise returns NULL. The text lasts as long as the scan's plan node.
+ */
+extern const char *rows_hint(const VectorScan *so);
 /* Counts a candidate that has failed the filter before its exact distance was computed. */
 extern void rows_reject(VectorScan *so);
 /*

@@ -1,5 +1,5 @@
-# Monitoring: the log of slow scans, EXPLAIN, shared buffers after hnswc_prewarm(), and the progress
-# of a build.
+# Monitoring: the logs of slow scans and missing indexes, EXPLAIN, shared buffers after
+# hnswc_prewarm(), and the progress of a build.
 use strict;
 use warnings;
 use FindBin;
@@ -57,6 +57,33 @@ $node->safe_psql(
 );
 is(scalar(() = slurp_file($node->logfile, $at) =~ /scan of index/g),
 	5, 'each scan of a nested loop is logged');
+
+# the log of missing indexes
+$node->safe_psql(
+	'postgres', q{
+	CREATE ROLE reader;
+	CREATE VIEW shown AS SELECT * FROM t;
+	GRANT SELECT ON shown TO reader;
+});
+my $slow = q{DO $$ BEGIN
+	PERFORM FROM shown WHERE id = 2345 ORDER BY v <-> test_vector(-1, 96) LIMIT 5; END $$;};
+$at = -s $node->logfile;
+my (undef, undef, $messages) = $node->psql('postgres',
+	"SET log_statement = none; SET enable_seqscan = off; SET ROLE reader;
+	SET client_min_messages = log; $slow $slow");
+my $log = slurp_file($node->logfile, $at);
+is($messages, '', 'the client gets no hint');
+is(scalar(() = $log =~ /search of index/g), 1, 'a session logs a hint once');
+like(
+	$log,
+	qr/LOG:  search of index "t_idx" tested \d,\d{3} rows to return 1
+.* HINT:  CREATE INDEX CONCURRENTLY ON public\.t \(id\);$/m,
+	'the hint names the index');
+unlike($log, qr/id = 2345|CONTEXT/, 'it has neither the statement nor the context');
+$at = -s $node->logfile;
+$node->safe_psql('postgres',
+	"SET hnswc.log_missing_indexes = off; SET enable_seqscan = off; $slow");
+unlike(slurp_file($node->logfile, $at), qr/search of index/, 'the setting turns it off');
 
 # EXPLAIN (ANALYZE): the counters are the sums of all loops
 SKIP:

@@ -32,6 +32,18 @@ definition_expressions(Oid index)
 	return index_tree(index, Anum_pg_index_indexprs);
 }
 
+Node *
+definition_first_column(Oid index)
+{
+	HeapTuple tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(index));
+	AttrNumber column = tuple != NULL ? ((Form_pg_index) GETSTRUCT(tuple))->indkey.values[0] : 0;
+	List *expressions = definition_expressions(index);
+
+	if (column != 0)
+		return (Node *) makeVar(1, column, InvalidOid, -1, InvalidOid, 0);
+	return expressions != NIL ? linitial(expressions) : NULL;
+}
+
 List *
 definition_predicate(Oid index)
 {

@@ -13,6 +13,8 @@
 
 /* Returns the expressions among the columns of an index. */
 extern List *definition_expressions(Oid index);
+/* Returns the first column of an index: an expression, or a Var without a type. NULL for none. */
+extern Node *definition_first_column(Oid index);
 /* Returns the conditions of the predicate of a partial index; NIL for other indexes. */
 extern List *definition_predicate(Oid index);
 

@@ -558,4 +558,6 @@ filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es)
 	if (css->ss.ps.instrument->nfiltered2 > 0 || es->format != EXPLAIN_FORMAT_TEXT)
 		ExplainPropertyFloat("Rows Removed by Index Recheck", NULL,
 							 css->ss.ps.instrument->nfiltered2, 0, es);
+	if (counters.hint != NULL)
+		ExplainPropertyText("Hint", counters.hint, es);
 }

@@ -114,6 +114,9 @@ DROP INDEX ranges;
 INSERT INTO items (id) VALUES (0);
 SELECT indexes ~ '^their' FROM search('v <=> q()', 'WHERE v <=> q() < 0.3 OR kind = 1 ORDER BY 1');
 
+-- The advice names an index of pgvector that one of ours replaces, as long as it exists.
+SELECT index, substring(advice FROM 'Drop pgvector''s index \w+') FROM hnswc_indexes() ORDER BY 1;
 DROP INDEX graph, their_lists;
+SELECT count(*) FROM hnswc_indexes() WHERE advice ~ 'pgvector';
 SELECT indexes FROM search('v <=> q()');
 DROP FUNCTION test_vector CASCADE;
