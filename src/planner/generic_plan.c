@@ -10,7 +10,7 @@
  *     coalesce($1, owner), CASE, data->>$1 = $2, or path LIKE $1. A generic plan can use only some
  *     of these, and only one at a time (filtered_optional.c).
  *   - A condition has to imply the predicate of a partial index, which may be the vector index.
- *   - The size of a range of keys decides between two vector indexes (key_ranges.c).
+ *   - The size of a range of keys decides between two vector indexes (key_choice.c).
  *
  * With path LIKE $1 on 60,000 rows, of which 10 pass, the generic plan takes 23 ms instead of 0.1.
  * A statement that fetches result pages must not change its plan either, because a search with
@@ -40,7 +40,7 @@
 #include "planner/filtered/filtered.h"
 #include "planner/generic_plan.h"
 #include "planner/key_paths.h"
-#include "planner/key_ranges.h"
+#include "planner/key_choice.h"
 #include "planner/prefer_search.h"
 #include "planner/searches.h"
 #include "query/chain.h"

@@ -29,7 +29,7 @@
 #include "planner/key_paths.h"
 #include "planner/limit.h"
 #include "planner/match_paths.h"
-#include "planner/key_ranges.h"
+#include "planner/key_choice.h"
 #include "planner/path.h"
 #include "planner/path_use.h"
 #include "planner/score/score_node.h"
@@ -192,12 +192,11 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 	{
 		key_conditions_match(root, rel);
 		thresholds_prepare(root, rel);
-		key_ranges_choose(root, rel);
+		key_choice_make(root, rel);
 		if (hnsw_rewrite)
 			paths_add(root, rel);
 		filtered_paths_add(root, rel);
 		paths_test_predicates_first(root, rel);
-		prefer_keys(root, rel);
 		/* the planner cannot know how many rows match, but a search is fast for any number */
 		if (enable_bitmapscan && !(limit_stops(root) && search_best_path(root, rel) != NULL))
 			match_paths_add(root, rel);

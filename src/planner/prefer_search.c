@@ -23,6 +23,7 @@
 #include "planner/cost.h"
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
+#include "planner/key_choice.h"
 #include "planner/key_paths.h"
 #include "planner/match_paths.h"
 #include "planner/path.h"
@@ -57,105 +58,6 @@
  * takes about twice as long as a sort.
  */
 #define THRESHOLD_FACTOR 5
-/*
- * prefer_keys() and prefer_score() make a path win by lowering its cost to this fraction of the
- * competing path's cost.
- */
-#define PREFERRED_FACTOR 0.95
-
-/*
- * Returns true if an index condition compares a key column with a value that is unknown at planning
- * time, such as a parameter.
- */
-static bool
-has_unknown_key(const IndexPath *path)
-{
-	ListCell *cell;
-
-	foreach (cell, key_path_quals(path))
-	{
-		Expr *clause = lfirst_node(RestrictInfo, cell)->clause;
-
-		/* the arms of a key union may hide a parameter anywhere */
-		if (is_orclause(clause))
-			return true;
-		if ((IsA(clause, OpExpr) && !IsA(get_rightop(clause), Const)) ||
-			(IsA(clause, ScalarArrayOpExpr) &&
-			 !IsA(lsecond(((ScalarArrayOpExpr *) clause)->args), Const)))
-			return true;
-	}
-	return false;
-}
-
-/*
- * `keyed` searches one tenant's graph in an index such as (tenant, embedding). Returns true if an
- * ordinary index on the query's other conditions is faster, even for the largest tenant. If a
- * fraction s of the table's n rows pass the other conditions, the ordinary index reads at most
- * s * n rows, and the graph search LIMIT / s.
- */
-static bool
-is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
-{
-	const IndexOptInfo *info = keyed->indexinfo;
-	List *others = NIL;
-	Selectivity selectivity;
-	ListCell *cell;
-
-	foreach (cell, info->indrestrictinfo)
-		if (!key_path_applies(keyed, lfirst(cell)))
-			others = lappend(others, lfirst(cell));
-	selectivity = clauselist_selectivity(root, others, 0, JOIN_INNER, NULL);
-	return path_is_filter_indexed(keyed) &&
-		   selectivity * selectivity * info->rel->tuples < Max(root->limit_tuples, EXPECTED_LIMIT);
-}
-
-/*
- * With a condition such as tenant = $1 on a key column, the plan is made for a tenant of average
- * size, and then used for the largest one, too. Searching the tenant's own graph is hardly slower
- * than other plans even for few rows, while their time grows in proportion to the tenant's rows. So
- * its path gets a lower cost than all of them, unless another condition is selective and has an
- * index.
- */
-void
-prefer_keys(PlannerInfo *root, RelOptInfo *rel)
-{
-	ListCell *cell;
-
-	if (root->query_pathkeys == NIL || root->tuple_fraction <= 0 ||
-		!bms_is_empty(rel->lateral_relids))
-		return;
-	foreach (cell, rel->indexlist)
-	{
-		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
-		IndexPath *keyed;
-		double factor = 1;
-		ListCell *other;
-
-		if (!handler_owns_index(info) || handler_vector_column(info) == 0 ||
-			(info->indpred != NIL && !info->predOK))
-			continue;
-		keyed = path_by_distance(root, rel, info);
-		if (keyed == NULL || !has_unknown_key(keyed) ||
-			keyed->path.startup_cost >= LAST_RESORT_COST || is_filter_narrower(root, keyed))
-			continue;
-		foreach (other, rel->pathlist)
-		{
-			const Path *path = lfirst(other);
-			bool is_ordered = pathkeys_contained_in(keyed->path.pathkeys, path->pathkeys);
-
-			if (path->param_info == NULL && !(is_ordered && IsA(path, IndexPath) &&
-											  ((const IndexPath *) path)->indexclauses != NIL))
-				factor = Min(factor,
-							 PREFERRED_FACTOR *
-								 (is_ordered ? path_cost_at_limit(root, path) : path->total_cost) /
-								 path_cost_at_limit(root, &keyed->path));
-		}
-		keyed->path.startup_cost *= factor;
-		keyed->path.total_cost *= factor;
-		if (factor < 1)
-			add_path(rel, &keyed->path);
-	}
-}
 
 /*
  * Returns true if a vector scan that switches to pre-filtering can collect the rows that pass the
@@ -181,8 +83,9 @@ can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 		return true;
 	if (IsA(exact, IndexPath) ? path_is_unique_lookup(exact) : !IsA(exact, BitmapHeapPath))
 		return false;
-	return IsA(scan, CustomPath) || (handler_vector_column(index) > 0 &&
-									 !is_filter_narrower(root, (const IndexPath *) scan));
+	return IsA(scan, CustomPath) ||
+		   (handler_vector_column(index) > 0 &&
+			!key_choice_filter_is_narrower(root, (const IndexPath *) scan));
 }
 
 /*

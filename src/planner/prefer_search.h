@@ -8,12 +8,8 @@
 
 #include "nodes/pathnodes.h"
 
-/*
- * Makes sure that an index with key columns is used if the key's value is unknown at planning time
- * (tenant = $1), by lowering the cost of its path. Call it after all other paths of the table have
- * been added.
- */
-extern void prefer_keys(PlannerInfo *root, RelOptInfo *rel);
+/* A path is made to win by lowering its cost to this fraction of the competing path's. */
+#define PREFERRED_FACTOR 0.95
 
 /*
  * If the best search of a table or a join has a small LIMIT and can switch to pre-filtering while

@@ -35,6 +35,7 @@
 #include "optimizer/tlist.h"
 #include "query/chain.h"
 #include "query/cutoff.h"
+#include "query/marks.h"
 #include "query/running_plan.h"
 #include "query/expression.h"
 #include "query/hidden_rows.h"
@@ -51,8 +52,6 @@
  * covers an index lookup, and a scan of a table of settings that has never been analyzed.
  */
 #define MAX_CHEAP_SUBQUERY 100
-/* The `location` of a condition that cutoff_mark_own() has marked. */
-#define OWN_CONDITION_MARK (-2)
 
 /*
  * A condition that limits the distance, such as 1 - (v <=> $1) > $2, with its row-independent parts
@@ -260,7 +259,7 @@ void
 cutoff_mark_own(Node *condition)
 {
 	if (location_of(condition) != NULL)
-		*location_of(condition) = OWN_CONDITION_MARK;
+		*location_of(condition) = MARK_OWN_CONDITION;
 }
 
 /*
@@ -279,7 +278,7 @@ prepare_guard(PlanState *node, int n, bool with_own)
 		Node *condition = list_nth(node->plan->qual, i);
 		const int *location = location_of(condition);
 
-		if (with_own || location == NULL || *location != OWN_CONDITION_MARK)
+		if (with_own || location == NULL || *location != MARK_OWN_CONDITION)
 			conditions = lappend(conditions, condition);
 	}
 	guard = ExecInitQual(conditions, node);

@@ -16,7 +16,7 @@ typedef struct Cutoff Cutoff;
 
 /*
  * For the planner: marks a condition as one that hides no row from the current user, who could
- * leave it out. Like the marks of left_out.h, this is kept in the node's `location`.
+ * leave it out (MARK_OWN_CONDITION).
  */
 extern void cutoff_mark_own(Node *condition);
 

@@ -18,6 +18,7 @@
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "query/expression.h"
+#include "query/marks.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -428,8 +429,6 @@ expr_minus(Node *a, Node *b)
 								 COERCE_EXPLICIT_CALL);
 }
 
-/* Stored in `location` to identify a result of expr_with_unreached(). The parser never sets it. */
-#define UNREACHED_MARK (-2)
 
 Node *
 expr_with_unreached(Node *condition, List *unreached)
@@ -442,7 +441,7 @@ expr_with_unreached(Node *condition, List *unreached)
 	all->args =
 		lcons(makeFuncExpr(F_BOOLGT, BOOLOID, args, InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL),
 			  unreached);
-	all->location = UNREACHED_MARK;
+	all->location = MARK_UNREACHED;
 	return (Node *) all;
 }
 
@@ -451,7 +450,7 @@ expr_reached_part(const Node *expr)
 {
 	const CoalesceExpr *all = (const CoalesceExpr *) expr;
 
-	if (expr == NULL || !IsA(all, CoalesceExpr) || all->location != UNREACHED_MARK)
+	if (expr == NULL || !IsA(all, CoalesceExpr) || all->location != MARK_UNREACHED)
 		return NULL;
 	return (Node *) linitial_node(BooleanTest, linitial_node(FuncExpr, all->args)->args)->arg;
 }

@@ -28,7 +28,7 @@ extern bool expr_has_param(Node *expr, ParamKind kind);
 /*
  * Returns true if planning and evaluating an expression runs only immutable functions of PostgreSQL
  * and of C libraries, which only a superuser can install. Everything else is user code, and may run
- * only where PostgreSQL would run it (docs/ARCHITECTURE.md). Returns true for NULL.
+ * only where PostgreSQL would run it (see README). Returns true for NULL.
  *
  * Pass the tree that is stored in the catalog: element_expression(), definition_predicate(). In the
  * trees of the planner and the relation cache, SQL functions have been inlined under a search_path

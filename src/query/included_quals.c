@@ -15,7 +15,6 @@
 #include "access/hash.h"
 #include "access/htup_details.h"
 #include "access/stratnum.h"
-#include "access/tupmacs.h"
 #include "catalog/pg_type.h"
 #include "index/column/element.h"
 #include "compat.h"
@@ -28,8 +27,6 @@
 #include "port/pg_bitutils.h"
 #include "port/pg_bswap.h"
 #include "query/included_quals.h"
-#include "utils/array.h"
-#include "utils/date.h"
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
 #include "utils/uuid.h"
@@ -118,22 +115,6 @@ included_kind(Oid type)
 }
 
 /*
- * Returns true if a column and a value of these two types can be compared after both have been
- * converted to integers, by included_number() and value_number().
- */
-static bool
-are_comparable(Oid column, Oid value)
-{
-	bool integers = (column == INT2OID || column == INT4OID || column == INT8OID) &&
-					(value == INT2OID || value == INT4OID || value == INT8OID);
-	bool floats =
-		(column == FLOAT4OID || column == FLOAT8OID) && (value == FLOAT4OID || value == FLOAT8OID);
-
-	return column == value || integers || floats ||
-		   ((column == TIMESTAMPOID || column == TIMESTAMPTZOID) && value == DATEOID);
-}
-
-/*
  * Fills *qual for an included column of which the index stores only a hash, so that column = value
  * is tested by comparing hashes. Returns false for other operators, and if equal values may have
  * different hashes: if the value's type has another hash function, or the comparison has a
@@ -168,13 +149,12 @@ fill_by_value(const IncludedColumn *column, const Comparison *comparison, Includ
 	Oid family = lookup_type_cache(column->type, TYPECACHE_BTREE_OPFAMILY)->btree_opf;
 	bool only_equality = column->type == UUIDOID || type_is_enum(column->type);
 
-	/* The operators of enums are declared for anyenum. */
+	/* an enum is stored as its OID */
 	if (qual->value_type == ANYENUMOID)
-		qual->value_type = column->type;
+		qual->value_type = OIDOID;
 	qual->kind = included_kind(column->type);
-	qual->value_kind = included_kind(qual->value_type);
 	if (!OidIsValid(family) || qual->kind == INCLUDED_NONE ||
-		!are_comparable(column->type, qual->value_type))
+		included_kind(qual->value_type) == INCLUDED_NONE)
 		return false;
 	qual->strategy = get_op_opfamily_strategy(comparison->opno, family);
 	if (qual->strategy != InvalidStrategy)
@@ -316,93 +296,55 @@ sort_numbers(const void *a, const void *b, void *unused)
 }
 
 /*
- * Converts the value in `column operator value` to an integer that can be compared with the
- * column's, from included_number(). If the index stores only a hash of the column, this is the
- * value's hash.
+ * Finds the range of a column's integers (included_number()) that may pass `column operator value`.
+ * See ordered_number_range() for the results. For <>, it is the range of those that may fail.
  */
-static int64
-value_number(const IncludedQual *qual, Datum value)
+static bool
+find_range(const IncludedQual *qual, Datum value, int64 *from, int64 *to, bool *is_lossy)
 {
-	char bytes[sizeof(Datum)];
+	static const StrategyNumber of_keys[] = {[BTLessStrategyNumber] = KEY_LESS_STRATEGY,
+											 KEY_LESS_EQUAL_STRATEGY,
+											 HNSWC_EQUAL_STRATEGY,
+											 KEY_GREATER_EQUAL_STRATEGY,
+											 KEY_GREATER_STRATEGY};
 
 	if (qual->hash != NULL)
-		return DatumGetUInt32(FunctionCall1Coll(qual->hash, qual->collation, value));
-	if (qual->value_type == DATEOID && qual->column_type != DATEOID)
-	{
-		int64 time = 0;
-
-		/*
-		 * A finite date outside the range of timestamps is converted to +/-infinity. Move it
-		 * inwards by one, because it must not equal an infinite timestamp.
-		 */
-		if (!DATE_TO_TIMESTAMP(DatumGetDateADT(value), qual->column_type == TIMESTAMPTZOID, &time))
-			time += time > 0 ? -1 : 1;
-		return time;
-	}
-	if (!get_typbyval(qual->value_type))
-		return included_number(qual->value_kind, DatumGetPointer(value));
-	store_att_byval(bytes, value, get_typlen(qual->value_type));
-	return included_number(qual->value_kind, bytes);
+		*from = *to = DatumGetUInt32(FunctionCall1Coll(qual->hash, qual->collation, value));
+	else if (qual->column_type == UUIDOID)
+		*from = *to = included_number(INCLUDED_INT8, DatumGetPointer(value));
+	else
+		return ordered_number_range(qual->column_type, InvalidOid, of_keys[qual->strategy],
+									qual->value_type, value, from, to, is_lossy);
+	return true;
 }
 
 /*
- * Prepares a qual for column = ANY (array): stores the array's non-null elements as a sorted list
- * of integers, and sets qual->first and qual->last to the smallest and greatest, so that values
- * outside them are rejected without searching the list.
+ * Extends a qual's range to those of its value, or of its array's elements. These also get a sorted
+ * list. Returns true if the range may have integers of other values.
  */
-static void
-set_numbers(IncludedQual *qual, Datum value)
+static bool
+add_ranges(IncludedQual *qual, Datum value)
 {
-	/* Copy the array: the executor frees the value with the next row. */
-	ArrayType *array = DatumGetArrayTypePCopy(value);
-	int16 length;
-	bool byval;
-	char align;
-	Datum *elements;
-	bool *nulls;
 	int n;
+	const Datum *values = condition_values(value, qual->is_array, &n);
+	int64 *numbers = palloc(n * sizeof(int64));
+	bool is_lossy = false;
 
-	Assert(qual->strategy == BTEqualStrategyNumber && !qual->negated);
-	get_typlenbyvalalign(ARR_ELEMTYPE(array), &length, &byval, &align);
-	deconstruct_array(array, ARR_ELEMTYPE(array), length, byval, align, &elements, &nulls, &n);
-	qual->numbers = palloc(Max(n, 1) * sizeof(int64));
 	qual->n = 0;
 	for (int i = 0; i < n; i++)
 	{
-		CHECK_FOR_INTERRUPTS();
-		if (!nulls[i])
-			qual->numbers[qual->n++] = value_number(qual, elements[i]);
-	}
-	qsort_interruptible(qual->numbers, qual->n, sizeof(int64), sort_numbers, NULL);
-	if (qual->n > 0)
-	{
-		qual->first = qual->numbers[0];
-		qual->last = qual->numbers[qual->n - 1];
-	}
-}
+		int64 to;
 
-/*
- * Sets qual->first and qual->last to the inclusive range of column values that pass `column
- * operator number`. For <>, the range has the one value that fails.
- */
-static void
-set_range(IncludedQual *qual, int64 number)
-{
-	Assert(qual->strategy >= BTLessStrategyNumber && qual->strategy <= BTGreaterStrategyNumber);
-	Assert(!qual->negated || qual->strategy == BTEqualStrategyNumber);
-	/*
-	 * Nothing passes < PG_INT64_MIN or > PG_INT64_MAX, and the limits below would overflow. Keep
-	 * the empty range that the caller has set.
-	 */
-	if ((qual->strategy == BTLessStrategyNumber && number == PG_INT64_MIN) ||
-		(qual->strategy == BTGreaterStrategyNumber && number == PG_INT64_MAX))
-		return;
-	qual->first = PG_INT64_MIN;
-	qual->last = PG_INT64_MAX;
-	if (qual->strategy <= BTEqualStrategyNumber)
-		qual->last = number - (qual->strategy == BTLessStrategyNumber);
-	if (qual->strategy >= BTEqualStrategyNumber)
-		qual->first = number + (qual->strategy == BTGreaterStrategyNumber);
+		CHECK_FOR_INTERRUPTS();
+		if (!find_range(qual, values[i], &numbers[qual->n], &to, &is_lossy))
+			continue;
+		qual->first = Min(qual->first, numbers[qual->n]);
+		qual->last = Max(qual->last, to);
+		qual->n++;
+	}
+	qsort_interruptible(numbers, qual->n, sizeof(int64), sort_numbers, NULL);
+	qual->numbers = qual->is_array && !is_lossy ? numbers : NULL;
+	return is_lossy;
 }
 
 /*
@@ -449,12 +391,10 @@ included_quals_start(IncludedQuals *quals)
 			continue;
 		}
 		value = ExecEvalExprSwitchContext(qual->state, quals->node->ps_ExprContext, &isnull);
-		/* Start with a qual that no row passes, which is right for a comparison with null. */
-		set_constant(qual, false);
-		if (!isnull && qual->is_array)
-			set_numbers(qual, value);
-		else if (!isnull)
-			set_range(qual, value_number(qual, value));
+		/* a comparison with null passes no row; other values begin with an empty range */
+		set_constant(qual, !isnull && qual->negated);
+		if (!isnull && add_ranges(qual, value) && qual->negated)
+			set_constant(qual, true);
 	}
 }
 

@@ -64,7 +64,6 @@ typedef struct IncludedQual
 	bool is_array;
 	Oid column_type;
 	Oid value_type; /* type of `value`, or of its elements if is_array */
-	IncludedKind value_kind;
 	FmgrInfo *hash; /* the column's hash function; NULL if the index stores the value itself */
 	Oid collation;  /* collation to call `hash` with */
 } IncludedQual;

@@ -7,6 +7,7 @@
 #include "catalog/pg_type_d.h"
 #include "executor/executor.h"
 #include "index/column/element.h"
+#include "index/column/ordered_key.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -190,16 +191,13 @@ filter_key_evaluate(const FilterKey *keys, PlanState *node)
 	{
 		bool isnull;
 		Datum value = ExecEvalExprSwitchContext(lfirst(state), node->ps_ExprContext, &isnull);
-		ArrayIterator elements;
+		int n = 0;
+		const Datum *elements =
+			isnull ? NULL : condition_values(value, ((Comparison *) lfirst(arm))->is_array, &n);
 
-		if (isnull || !((Comparison *) lfirst(arm))->is_array)
-		{
-			accumArrayResult(values, value, isnull, values->element_type, CurrentMemoryContext);
-			continue;
-		}
-		elements = array_create_iterator(DatumGetArrayTypeP(value), 0, NULL);
-		while (array_iterate(elements, &value, &isnull))
-			accumArrayResult(values, value, isnull, values->element_type, CurrentMemoryContext);
+		for (int i = 0; i < n; i++)
+			accumArrayResult(values, elements[i], false, values->element_type,
+							 CurrentMemoryContext);
 	}
 	ScanKeyEntryInitialize(&key, SK_SEARCHARRAY | (keys->has_null ? SK_SEARCHNULL : 0),
 						   (AttrNumber) (keys->column + 1), HNSWC_EQUAL_STRATEGY, type,

@@ -8,8 +8,7 @@
  *
  * An index scan's plan node has no field for an access method. So the planner's assumptions are
  * passed as marks (the LEFT_OUT_* flags). They are kept in the `location` of the path's own copy of
- * the distance operator, as a negative number, which PostgreSQL copies to the plan and otherwise
- * treats as "unknown".
+ * the distance operator (marks.h).
  */
 #ifndef HNSWC_LEFT_OUT_H
 #define HNSWC_LEFT_OUT_H
@@ -17,6 +16,7 @@
 #include "postgres.h"
 
 #include "nodes/primnodes.h"
+#include "query/marks.h"
 
 /* The plan is correct only if the table has no null vectors, or no zero vectors, respectively. */
 #define LEFT_OUT_NO_NULL 0x01
@@ -60,6 +60,7 @@ static inline void
 left_out_mark(OpExpr *distance, int marks)
 {
 	distance->location = -1 - (left_out_marks(distance) | marks);
+	Assert(distance->location >= MARK_ALL_FLAGS);
 }
 
 #endif /* HNSWC_LEFT_OUT_H */

@@ -14,6 +14,7 @@
 #include "parser/parse_clause.h"
 #include "parser/parse_oper.h"
 #include "query/expression.h"
+#include "query/marks.h"
 #include "query/order.h"
 #include "utils/lsyscache.h"
 
@@ -24,8 +25,6 @@
  * allow a vector search in a subquery, and two outer queries that each re-rank its rows.
  */
 #define MAX_ORDER_LEVELS 3
-/* The `location` of the null constant that order_copied_offset() returns. */
-#define COPIED_OFFSET_MARK (-2)
 
 bool
 order_has_limit(const Query *query)
@@ -197,7 +196,7 @@ order_copied_offset(const Query *query)
 {
 	Const *none = makeNullConst(INT8OID, -1, InvalidOid);
 
-	none->location = COPIED_OFFSET_MARK;
+	none->location = MARK_COPIED_OFFSET;
 	return query->limitOffset != NULL ? (Node *) none : NULL;
 }
 
@@ -205,7 +204,7 @@ bool
 order_is_copied_offset(const Node *offset)
 {
 	return offset != NULL && IsA(offset, Const) &&
-		   ((const Const *) offset)->location == COPIED_OFFSET_MARK;
+		   ((const Const *) offset)->location == MARK_COPIED_OFFSET;
 }
 
 bool

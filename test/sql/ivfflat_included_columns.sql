@@ -121,6 +121,20 @@ SET timezone = '-100';
 SELECT same, rows FROM ask($$at < timestamp '2023-12-28'$$);
 SET timezone = '100';
 SELECT same, rows FROM ask($$at > timestamp '2024-03-28'$$);
+-- The index compares timestamps of the other type, inexactly near a change of the clocks.
+SET timezone = 'America/New_York';
+SELECT condition, a.* FROM unnest(ARRAY[
+	$$at < timestamp '2024-01-02'$$, $$at = ANY (ARRAY[timestamp '2024-01-02', '2024-02-02'])$$,
+	$$at = timestamp '2024-03-10 02:00'$$, $$at = ANY (ARRAY[timestamp '2024-03-10 03:00'])$$,
+	$$at <> timestamp '2024-03-10 03:00' AND at BETWEEN '2024-03-10' AND '2024-03-10 05:00'$$])
+		WITH ORDINALITY c (condition, n), ask(condition) a ORDER BY n;
+CREATE TABLE local (day date, at timestamp, v vector(2));
+INSERT INTO local SELECT at, at, ARRAY[i, 1]
+	FROM generate_series(0, 200) i, date_trunc('day', date '2024-01-01' + i) at;
+CREATE INDEX ON local USING ivfflat (v vector_l2_ops) INCLUDE (day, at);
+SELECT dropped(format($$SELECT FROM local WHERE %s > timestamptz '2024-02-01 12:00'
+	ORDER BY v <-> '[0,0]' LIMIT 3$$, name)) FROM unnest('{day,at}'::text[]) name;
+DROP TABLE local;
 SET timezone = 'UTC';
 
 -- ALTER TABLE may give a column a type with another hash function

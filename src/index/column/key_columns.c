@@ -6,6 +6,7 @@
 
 #include "access/tupmacs.h"
 #include "common/hashfn.h"
+#include "index/column/ordered_key.h"
 #include "library.h"
 #include "miscadmin.h"
 #include "index/column/key_columns.h"
@@ -330,9 +331,8 @@ read_condition(Relation index, const KeyColumn *key_column, ScanKey key)
 	KeyCondition condition = {.key = key};
 	KeyColumn column;
 	KeyChoice *choices;
-	Datum *values = &key->sk_argument;
-	bool *nulls = &(bool){false};
-	int nvalues = 1;
+	Datum *values;
+	int nvalues;
 	int n = 0;
 
 	if (key->sk_flags & SK_SEARCHNOTNULL)
@@ -345,17 +345,7 @@ read_condition(Relation index, const KeyColumn *key_column, ScanKey key)
 		condition.n = (key->sk_flags & SK_SEARCHNULL) ? 1 : 0;
 		return condition;
 	}
-	if (key->sk_flags & SK_SEARCHARRAY)
-	{
-		ArrayType *array = DatumGetArrayTypeP(key->sk_argument);
-		int16 length;
-		bool byval;
-		char align;
-
-		get_typlenbyvalalign(ARR_ELEMTYPE(array), &length, &byval, &align);
-		deconstruct_array(array, ARR_ELEMTYPE(array), length, byval, align, &values, &nulls,
-						  &nvalues);
-	}
+	values = condition_values(key->sk_argument, key->sk_flags & SK_SEARCHARRAY, &nvalues);
 	column = column_for_type(index, key_column, key->sk_subtype);
 	choices = condition.choices = palloc((nvalues + 1) * sizeof(KeyChoice));
 	/* see filter_key_evaluate() */
@@ -364,9 +354,8 @@ read_condition(Relation index, const KeyColumn *key_column, ScanKey key)
 	for (int i = 0; i < nvalues; i++)
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (!nulls[i])
-			choices[n++] = (KeyChoice){
-				.value = values[i], .bits = hashed_bits(&column.hash, column.collation, values[i])};
+		choices[n++] = (KeyChoice){.value = values[i],
+								   .bits = hashed_bits(&column.hash, column.collation, values[i])};
 	}
 	qsort_interruptible(choices, n, sizeof(KeyChoice), sort_choices, NULL);
 	for (int i = 0; i < n; i++)

@@ -85,25 +85,14 @@ join_ranges(RangeList *list)
 static RangeList
 read_condition(const OrderedColumn *column, const ScanKeyData *key, bool *is_lossy)
 {
-	Datum *values = &(Datum){key->sk_argument};
-	bool *nulls = &(bool){false};
-	int nvalues = 1;
+	Datum *values;
+	int nvalues;
 	RangeList list;
 
 	/* a comparison with null has neither of the two flags */
 	if (key->sk_flags & SK_ISNULL)
 		return whole_list(column, key->sk_flags & SK_SEARCHNOTNULL, key->sk_flags & SK_SEARCHNULL);
-	if (key->sk_flags & SK_SEARCHARRAY)
-	{
-		ArrayType *array = DatumGetArrayTypeP(key->sk_argument);
-		int16 length;
-		bool byval;
-		char align;
-
-		get_typlenbyvalalign(ARR_ELEMTYPE(array), &length, &byval, &align);
-		deconstruct_array(array, ARR_ELEMTYPE(array), length, byval, align, &values, &nulls,
-						  &nvalues);
-	}
+	values = condition_values(key->sk_argument, key->sk_flags & SK_SEARCHARRAY, &nvalues);
 	list = list_for(nvalues + 1);
 	/* see filter_key_evaluate() */
 	if (key->sk_flags & SK_SEARCHNULL)
@@ -113,8 +102,7 @@ read_condition(const OrderedColumn *column, const ScanKeyData *key, bool *is_los
 		ValueRange *range = &list.ranges[list.n];
 
 		CHECK_FOR_INTERRUPTS();
-		list.n += !nulls[i] &&
-				  ordered_key_range(column, key->sk_strategy,
+		list.n += ordered_key_range(column, key->sk_strategy,
 									OidIsValid(key->sk_subtype) ? key->sk_subtype : column->type,
 									values[i], range->first, range->last, is_lossy);
 	}

@@ -17,6 +17,7 @@
 #include "index/column/ordered_key.h"
 #include "index/format.h"
 #include "port/pg_bswap.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/date.h"
 #include "utils/lsyscache.h"
@@ -238,6 +239,10 @@ number_of(Oid type, Oid collation, Datum value)
 	{
 		case BOOLOID:
 			return DatumGetBool(value);
+		case CHAROID:
+			return (uint8) DatumGetChar(value);
+		case OIDOID:
+			return DatumGetObjectId(value);
 		case INT2OID:
 			return DatumGetInt16(value);
 		case INT4OID:
@@ -374,23 +379,35 @@ place_in_time(Oid column, Oid type, int64 number)
 	return place;
 }
 
-static Place
-place_of(const OrderedColumn *column, Oid type, Datum value)
+bool
+ordered_number_range(Oid column, Oid collation, StrategyNumber strategy, Oid type, Datum value,
+					 int64 *from, int64 *to, bool *is_lossy)
 {
-	int64 number = number_of(type, column->collation, value);
+	int64 number = number_of(type, collation, value);
+	Place place = {number, number, type != NUMERICOID && !is_string(type)};
 
-	if (type != column->type && (type == DATEOID || type == TIMESTAMPOID || type == TIMESTAMPTZOID))
-		return place_in_time(column->type, type, number);
-	return (Place){number, number, type != NUMERICOID && !is_string(type)};
+	if (type != column && (type == DATEOID || type == TIMESTAMPOID || type == TIMESTAMPTZOID))
+		place = place_in_time(column, type, number);
+	*is_lossy |= !place.is_certain;
+	*from = PG_INT64_MIN;
+	*to = PG_INT64_MAX;
+	if (place.is_certain && strategy == KEY_LESS_STRATEGY)
+		return !pg_sub_s64_overflow(place.first, 1, to);
+	if (place.is_certain && strategy == KEY_GREATER_STRATEGY)
+		return !pg_add_s64_overflow(place.last, 1, from);
+	if (strategy != KEY_LESS_STRATEGY && strategy != KEY_LESS_EQUAL_STRATEGY)
+		*from = place.first;
+	if (strategy != KEY_GREATER_STRATEGY && strategy != KEY_GREATER_EQUAL_STRATEGY)
+		*to = place.last;
+	return *from <= *to;
 }
 
 bool
 ordered_key_range(const OrderedColumn *column, StrategyNumber strategy, Oid type, Datum value,
 				  uint8 *first, uint8 *last, bool *is_lossy)
 {
-	Place place;
-	int64 from = PG_INT64_MIN;
-	int64 to = PG_INT64_MAX;
+	int64 from;
+	int64 to;
 
 	if (column->type == UUIDOID || column->has_digests)
 	{
@@ -403,28 +420,30 @@ ordered_key_range(const OrderedColumn *column, StrategyNumber strategy, Oid type
 	/* a longer value would be rounded to the key of other rows */
 	if (column->is_short_numeric && strategy == HNSWC_EQUAL_STRATEGY && !survives_float8(value))
 		return false;
-	place = place_of(column, type, value);
-	*is_lossy |= !place.is_certain;
-	if (place.is_certain && strategy == KEY_LESS_STRATEGY)
-	{
-		if (pg_sub_s64_overflow(place.first, 1, &to))
-			return false;
-	}
-	else if (place.is_certain && strategy == KEY_GREATER_STRATEGY)
-	{
-		if (pg_add_s64_overflow(place.last, 1, &from))
-			return false;
-	}
-	else
-	{
-		if (strategy != KEY_LESS_STRATEGY && strategy != KEY_LESS_EQUAL_STRATEGY)
-			from = place.first;
-		if (strategy != KEY_GREATER_STRATEGY && strategy != KEY_GREATER_EQUAL_STRATEGY)
-			to = place.last;
-	}
+	if (!ordered_number_range(column->type, column->collation, strategy, type, value, &from, &to,
+							  is_lossy))
+		return false;
 	from = Max(from, ~greatest_number(column));
 	to = Min(to, greatest_number(column));
 	write_number(column, from, first);
 	write_number(column, to, last);
 	return from <= to;
+}
+
+Datum *
+condition_values(Datum value, bool is_array, int *n)
+{
+	ArrayType *array = is_array ? DatumGetArrayTypeP(value) : NULL;
+	Datum *values =
+		palloc((is_array ? ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array)) : 1) * sizeof(Datum));
+	ArrayIterator elements = is_array ? array_create_iterator(array, 0, NULL) : NULL;
+	bool isnull;
+
+	*n = 0;
+	if (!is_array)
+		values[(*n)++] = value;
+	while (is_array && array_iterate(elements, &value, &isnull))
+		if (!isnull)
+			values[(*n)++] = value;
+	return values;
 }

@@ -93,6 +93,19 @@ extern bool ordered_key_range(const OrderedColumn *column, StrategyNumber strate
 							  Datum value, uint8 *first, uint8 *last, bool *is_lossy);
 
 /*
+ * Does the same for the numbers of a column, the integers that sort like its values. `column` is
+ * the input type of its operator class, and not uuid.
+ */
+extern bool ordered_number_range(Oid column, Oid collation, StrategyNumber strategy, Oid type,
+								 Datum value, int64 *from, int64 *to, bool *is_lossy);
+
+/*
+ * Returns the *n values that a condition compares a column with: `value`, or the elements of that
+ * array which are not null. They may point into the array.
+ */
+extern Datum *condition_values(Datum value, bool is_array, int *n);
+
+/*
  * Converts a float to an integer that sorts like it. -0 becomes 0, and NaN is greater than all
  * other values.
  */

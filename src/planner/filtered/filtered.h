@@ -5,6 +5,7 @@
  *
  *	filtered_path.c      adds the paths and makes the plan
  *	filtered_optional.c  finds conditions that apply only for some parameters
+ *	filtered_policy.c    finds and counts the keys of policies with an access list
  *	filtered_scan.c      the executor node
  */
 #ifndef HNSWC_FILTERED_H
@@ -28,6 +29,15 @@ typedef enum FilteredScanUse
 	FILTERED_SCAN_FORCE, /* give filtered scans a cost of 0, for tests and comparisons */
 } FilteredScanUse;
 
+/* The value of a guard, an int4 expression without columns, for the bitmap that it guards. */
+typedef enum GuardValue
+{
+	GUARD_UNUSABLE, /* the parameters turn the filter off, as a null $1 does in $1 IS NULL OR ... */
+	GUARD_USABLE,
+	/* usable, but it has to read a long access list first, so only if a search finds few rows */
+	GUARD_MANY_KEYS,
+} GuardValue;
+
 extern int hnsw_filtered_scan; /* value of hnswc.filtered_scan, a FilteredScanUse */
 
 /* Registers the "Filtered Vector Scan" custom scan. Call it once, when the library is loaded. */
@@ -48,15 +58,29 @@ extern const IndexOptInfo *filtered_path_index(const Path *path, OpExpr **distan
 
 /*
  * Extracts the condition from an optional filter: `owner = $1` from `$1 IS NULL OR owner = $1`.
- * Sets *guard to an expression without columns that tells whether the condition applies, here that
- * $1 is not null. Returns NULL if `restriction` has no such form, or if using the condition in an
- * index scan could raise an error or leak rows that row-level security hides.
+ * Sets *guard to an expression that yields a GuardValue, here by whether $1 is null. Returns NULL
+ * if `restriction` has no such form, or if using the condition in an index scan could raise an
+ * error or leak rows that row-level security hides.
  *
- * For a policy with an access list, returns rewrite_policy_keys(), and a guard that is true for
- * few keys, and null for many.
+ * For a policy with an access list, returns filtered_policy_keys().
  */
 extern Expr *filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 										 const RestrictInfo *restriction, Expr **guard);
+
+/* Tree walker that appends each coalesce() and last arm of rewrite_policies() to a List. */
+extern bool filtered_find_policies(Node *expr, void *found);
+/*
+ * Returns a condition that follows from a policy and has arrays of keys in place of its subqueries,
+ * or NULL if rewrite_policies() has added none. `policy` is a condition in the planner. For each
+ * array, appends to *are_few a cheap condition without columns that is true only if it is short.
+ */
+extern Expr *filtered_policy_keys(Expr *policy, List **are_few);
+/*
+ * Returns the number of keys in the arrays of a running scan's policies, but may stop counting
+ * after `most`. Returns INFINITY if an array must not be computed yet, because no row has got as
+ * far as its subquery.
+ */
+extern double filtered_count_keys(const PlanState *scan, double most);
 
 /*
  * Returns the RestrictInfos of a table that must not be used for a bitmap that filters a vector
@@ -81,8 +105,7 @@ extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitma
  * left), the list of the bitmaps' conditions, and the list of guards. custom_private has the vector
  * index's OID, the table's estimated rows, and for each bitmap the number of its conditions.
  *
- * A guard is an expression without columns, such as $1 IS NOT NULL. Bitmap i must not be used if
- * guard i is false. A null guard says that it is usable, but costly to start. Bitmaps after the
+ * Guard i yields the GuardValue of bitmap i. Bitmaps after the
  * last guard are always usable. Only these have conditions; the node's qual has all others.
  */
 extern const CustomScanMethods filtered_scan_methods;

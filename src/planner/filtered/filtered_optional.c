@@ -23,7 +23,6 @@
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "planner/filtered/filtered.h"
-#include "planner/rewrite/rewrite.h"
 #include "query/expression.h"
 
 static Expr *
@@ -107,21 +106,25 @@ from_coalesce(OpExpr *clause, Expr **guard)
 	return NULL;
 }
 
-/*
- * For a policy with an access list, returns the condition for its `keys`, and sets *guard to a test
- * that is null if they are many. In `is_admin() OR space IN (...)`, the test is false for an admin.
- */
 static Expr *
-from_policy(Expr *keys, List *are_few, Expr **guard)
+constant(GuardValue value)
 {
-	Expr *applies;
-	Expr *others = is_orclause(keys) ? from_or((BoolExpr *) keys, &applies) : NULL;
+	return (Expr *) makeConst(INT4OID, -1, InvalidOid, sizeof(int32), value, false, true);
+}
 
-	*guard = make_orclause(list_make2(make_ands_explicit(are_few), makeBoolConst(false, true)));
-	if (others == NULL)
-		return keys;
-	*guard = make_andclause(list_make2(applies, *guard));
-	return others;
+/* Returns CASE WHEN test THEN result ELSE otherwise END, or `result` if `test` is NULL. */
+static Expr *
+if_else(Expr *test, Expr *result, GuardValue otherwise)
+{
+	CaseExpr *choice = makeNode(CaseExpr);
+	CaseWhen *when = makeNode(CaseWhen);
+
+	when->expr = test;
+	when->result = result;
+	choice->casetype = INT4OID;
+	choice->args = list_make1(when);
+	choice->defresult = constant(otherwise);
+	return test != NULL ? (Expr *) choice : result;
 }
 
 /*
@@ -159,21 +162,24 @@ filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 {
 	Expr *clause = restriction->clause;
 	List *are_few = NIL;
-	Expr *keys = rewrite_policy_keys(clause, &are_few);
+	Expr *keys = filtered_policy_keys(clause, &are_few);
 	Expr *condition = NULL;
+	Expr *applies = NULL;
+	Expr *value;
 
+	/* in the policy `is_admin() OR space IN (...)`, the keys do not apply to an admin */
+	if (is_orclause(keys != NULL ? keys : clause))
+		condition = from_or((BoolExpr *) (keys != NULL ? keys : clause), &applies);
 	if (keys != NULL)
-		condition = from_policy(keys, are_few, guard);
-	else if (is_orclause(clause))
-		condition = from_or((BoolExpr *) clause, guard);
+		condition = condition != NULL ? condition : keys;
 	else if (IsA(clause, CaseExpr))
-		condition = from_case((CaseExpr *) clause, guard);
+		condition = from_case((CaseExpr *) clause, &applies);
 	else if (IsA(clause, OpExpr))
-		condition = from_coalesce((OpExpr *) clause, guard);
+		condition = from_coalesce((OpExpr *) clause, &applies);
 	/* a policy's keys can fail only if the policy itself does: see rewrite_policy.c */
 	if (condition == NULL ||
 		(keys == NULL &&
-		 has_failing_value((Node *) list_make2(*guard, condition), subquery_results(root))))
+		 has_failing_value((Node *) list_make2(applies, condition), subquery_results(root))))
 		return NULL;
 	/*
 	 * An index scan evaluates the condition before row-level security policies and the conditions
@@ -182,6 +188,9 @@ filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 	if (restriction->security_level > rel->baserestrict_min_security &&
 		contain_leaked_vars((Node *) condition))
 		return NULL;
+	value = if_else(keys != NULL ? make_ands_explicit(are_few) : NULL, constant(GUARD_USABLE),
+					GUARD_MANY_KEYS);
+	*guard = if_else(applies, value, GUARD_UNUSABLE);
 	return condition;
 }
 

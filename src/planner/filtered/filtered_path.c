@@ -44,12 +44,8 @@ int hnsw_filtered_scan = FILTERED_SCAN_ON;
 /* The bitmaps from which a filtered scan can get the TIDs of matching rows. */
 typedef struct Bitmaps
 {
-	List *optional; /* Paths for optional filters */
-	/*
-	 * For each of these, a test of parameters, such as $1 IS NOT NULL. Unless it is true at run
-	 * time, the bitmap may miss rows that pass WHERE, and must not be used.
-	 */
-	List *guards;
+	List *optional;   /* Paths for optional filters */
+	List *guards;     /* for each of these, an expression that yields its GuardValue */
 	List *always;     /* the other Paths */
 	List *conditions; /* of `always` */
 	Path *usual;      /* the bitmap by which the scan's cost is estimated; NULL if there is none */

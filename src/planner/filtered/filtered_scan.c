@@ -35,7 +35,6 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "planner/filtered/filtered.h"
-#include "planner/rewrite/rewrite.h"
 #include "scan/executor_internals.h"
 #include "scan/filter.h"
 #include "scan/strategy.h"
@@ -49,16 +48,7 @@ typedef struct Child
 {
 	TidSource source; /* first: TidSource is cast to Child */
 	PlanState *plan;
-	/*
-	 * False if the bitmap is for a filter that the current parameter values turn off, such as `$1
-	 * IS NULL OR owner = $1` with a null $1.
-	 */
-	bool is_usable;
-	/*
-	 * The bitmap is for an access list with many keys. It cannot return a row before it has read
-	 * all of them, so it is used only if a search finds too few rows.
-	 */
-	bool has_many_keys;
+	GuardValue guard;    /* for the present parameters */
 	IndexScanDesc btree; /* direct scan of the child's btree; NULL until read_btree() opens it */
 } Child;
 
@@ -71,11 +61,7 @@ typedef struct FilteredScanState
 	ScanKeyData order;
 	IndexScanDesc scan; /* scan of the vector index; NULL until the first row is fetched */
 	bool started;       /* the scan has been started since the last rescan */
-	/*
-	 * ExprStates of the guards (filtered.h). The bitmap plan children[i] may be used only if guard
-	 * i is true. Children beyond the end of this list are for conditions that always apply.
-	 */
-	List *guards;
+	List *guards;       /* ExprStates of the guards (filtered.h) of the first children */
 	Child *children;
 	int nchildren;
 	double nkeys; /* how many keys of the access lists have been counted */
@@ -194,11 +180,11 @@ origin_of(const Child *child)
 					 ? ((BitmapIndexScanState *) child->plan)->biss_RelationDesc->rd_rel->relam
 					 : InvalidOid;
 
-	return child->has_many_keys     ? TIDS_FROM_KEYS
-		   : method == BTREE_AM_OID ? TIDS_FROM_BTREE
-		   : method == GIN_AM_OID   ? TIDS_FROM_GIN
-		   : method == BRIN_AM_OID  ? TIDS_FROM_RANGES
-									: TIDS_FROM_BITMAP;
+	return child->guard == GUARD_MANY_KEYS ? TIDS_FROM_KEYS
+		   : method == BTREE_AM_OID        ? TIDS_FROM_BTREE
+		   : method == GIN_AM_OID          ? TIDS_FROM_GIN
+		   : method == BRIN_AM_OID         ? TIDS_FROM_RANGES
+										   : TIDS_FROM_BITMAP;
 }
 
 static void
@@ -349,14 +335,14 @@ count_keys(RowFilter *filter, double most)
 {
 	FilteredScanState *node = (FilteredScanState *) filter->node;
 	MemoryContext old = MemoryContextSwitchTo(filter->node->state->es_query_cxt);
-	double keys = node->nkeys > most ? node->nkeys : rewrite_policy_count_keys(filter->node, most);
+	double keys = node->nkeys > most ? node->nkeys : filtered_count_keys(filter->node, most);
 
 	MemoryContextSwitchTo(old);
 	node->nkeys = isinf(keys) ? 0 : keys;
 	return keys;
 }
 
-/* Sets the flags of each child by evaluating its guard. Returns true if any of them has changed. */
+/* Evaluates the guard of each child. Returns true if any of them has changed. */
 static bool
 test_guards(FilteredScanState *node)
 {
@@ -364,16 +350,14 @@ test_guards(FilteredScanState *node)
 
 	for (int i = 0; i < node->nchildren; i++)
 	{
-		Child *child = &node->children[i];
-		bool isnull = false;
-		bool is_usable = i >= list_length(node->guards) ||
-						 DatumGetBool(ExecEvalExprSwitchContext(
-							 list_nth(node->guards, i), node->css.ss.ps.ps_ExprContext, &isnull)) ||
-						 isnull;
+		GuardValue guard = GUARD_USABLE;
+		bool isnull;
 
-		changed |= is_usable != child->is_usable || isnull != child->has_many_keys;
-		child->is_usable = is_usable;
-		child->has_many_keys = isnull;
+		if (i < list_length(node->guards))
+			guard = DatumGetInt32(ExecEvalExprSwitchContext(
+				list_nth(node->guards, i), node->css.ss.ps.ps_ExprContext, &isnull));
+		changed |= guard != node->children[i].guard;
+		node->children[i].guard = guard;
 	}
 	return changed;
 }
@@ -396,7 +380,7 @@ reset_filter(FilteredScanState *node)
 		const Plan *plan = child->plan->plan;
 		TidSource *source = &child->source;
 
-		if (!child->is_usable)
+		if (child->guard == GUARD_UNUSABLE)
 			continue;
 		*source = (TidSource){origin_of(child), source->conditions};
 		source->fraction = source->planned = Min(Max(plan->plan_rows, 1) / filter->table_rows, 1);
@@ -513,7 +497,7 @@ filtered_rescan(CustomScanState *css)
 	 * have supplied them. Otherwise they are still valid, because a rescan uses the same snapshot.
 	 */
 	for (int i = 0; i < node->nchildren; i++)
-		if (node->children[i].is_usable && node->children[i].plan->chgParam != NULL)
+		if (node->children[i].guard != GUARD_UNUSABLE && node->children[i].plan->chgParam != NULL)
 			node->is_current = false;
 	node->started = false;
 	ExecScanReScan(&css->ss);

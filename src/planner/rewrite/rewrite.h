@@ -155,18 +155,6 @@ extern void rewrite_inputs(const QueryLevel *level, bool knows_params);
  * Returns false if there are no such subqueries.
  */
 extern bool rewrite_policies(Query *parse);
-/*
- * Returns a condition that follows from a policy and has these arrays in place of its subqueries,
- * or NULL if rewrite_policies() has added none. `policy` is a condition in the planner. For each
- * array, appends to *are_few a cheap condition without columns that is true only if it is short.
- */
-extern Expr *rewrite_policy_keys(Expr *policy, List **are_few);
-/*
- * Returns the number of keys in the arrays of a running scan's policies, but may stop counting
- * after `most`. Returns INFINITY if an array must not be computed yet, because no row has got as
- * far as its subquery.
- */
-extern double rewrite_policy_count_keys(const struct PlanState *scan, double most);
 
 /* rewrite_join.c */
 

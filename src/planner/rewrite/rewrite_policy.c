@@ -29,28 +29,24 @@
  */
 #include "postgres.h"
 
-#include <math.h>
-
 #include "catalog/pg_type.h"
 #include "compat.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "parser/parse_coerce.h"
+#include "planner/filtered/filtered.h"
 #include "planner/rewrite/rewrite.h"
 #include "query/comparison.h"
 #include "query/expression.h"
+#include "query/marks.h"
 #include "query/order.h"
-#include "query/running_plan.h"
 #include "rewrite/rewriteManip.h"
-#include "utils/array.h"
 #include "utils/lsyscache.h"
 
 /* Maximum number of keys that count as few. Reading them takes about a tenth of a search's time. */
 #define MAX_FEW_KEYS 100
 
-/* The `location` of the last arm that with_keys() adds to an OR. */
-#define LAST_ARM_MARK (-3)
 
 /* An IsColumn callback for an expression of only the query level that is *levels_up above it. */
 static bool
@@ -169,13 +165,6 @@ key_conditions(const QueryLevel *level, SubLink *link)
 	return list_make2(any, has_few_rows(keys));
 }
 
-static bool
-is_last_arm(const Node *expr)
-{
-	return expr != NULL && IsA(expr, NullTest) &&
-		   ((const NullTest *) expr)->location == LAST_ARM_MARK;
-}
-
 /* Returns the subquery (SELECT true). */
 static Node *
 select_true(void)
@@ -190,16 +179,6 @@ select_true(void)
 	return joins_sublink(EXPR_SUBLINK, query);
 }
 
-/* Tree walker that appends each coalesce() and each last arm of with_keys() to a List. */
-static bool
-find_policies(Node *expr, void *found)
-{
-	if (expr_reached_part(expr) == NULL && !is_last_arm(expr))
-		return expression_tree_walker(expr, find_policies, found);
-	*(List **) found = lappend(*(List **) found, expr);
-	return false;
-}
-
 /* Appends the last arm to an OR that has array conditions, if it needs one. */
 static void
 add_last_arm(BoolExpr *either, bool is_guarded)
@@ -210,13 +189,13 @@ add_last_arm(BoolExpr *either, bool is_guarded)
 
 	foreach (cell, either->args)
 		is_guarded |= lnext(either->args, cell) != NULL && contain_vars_of_level(lfirst(cell), 0);
-	(void) find_policies((Node *) either, &policies);
+	(void) filtered_find_policies((Node *) either, &policies);
 	if (!is_guarded || policies == NIL)
 		return;
 	last = makeNode(NullTest);
 	last->arg = (Expr *) select_true();
 	last->nulltesttype = IS_NULL;
-	last->location = LAST_ARM_MARK;
+	last->location = MARK_LAST_ARM;
 	either->args = lappend(either->args, last);
 }
 
@@ -301,93 +280,4 @@ rewrite_policies(Query *parse)
 
 	(void) rewrite_tables((Node *) parse, &walk);
 	return is_changed;
-}
-
-/* Returns the (SELECT true) of a result of find_policies(), or NULL if it has none. */
-static Node *
-guard_of(const Node *found)
-{
-	const Node *policy = expr_reached_part(found);
-
-	if (is_last_arm(found))
-		return (Node *) ((const NullTest *) found)->arg;
-	return is_andclause(policy) ? linitial(((const BoolExpr *) policy)->args) : NULL;
-}
-
-/* Returns the parameter for a subquery's result. It has an execPlan until the subquery has run. */
-static const ParamExecData *
-result_of(const EState *estate, Node *subquery)
-{
-	return &estate->es_param_exec_vals[castNode(Param, subquery)->paramid];
-}
-
-/* Returns the length of the result of ARRAY(subquery), but stops counting after `most`. */
-static double
-count_elements(const ParamExecData *array, double most)
-{
-	const ArrayType *value;
-
-	if (array->execPlan != NULL)
-		return running_count_rows(((SubPlanState *) array->execPlan)->planstate, most);
-	value = DatumGetArrayTypeP(array->value);
-	return ArrayGetNItems(ARR_NDIM(value), ARR_DIMS(value));
-}
-
-double
-rewrite_policy_count_keys(const PlanState *scan, double most)
-{
-	List *policies = NIL;
-	double count = 0;
-	ListCell *cell;
-
-	(void) find_policies((Node *) scan->plan->qual, &policies);
-	foreach (cell, policies)
-	{
-		Node *guard = guard_of(lfirst(cell));
-
-		if (guard != NULL && result_of(scan->state, guard)->execPlan != NULL)
-			return INFINITY;
-	}
-	foreach (cell, policies)
-		if (!is_last_arm(lfirst(cell)))
-		{
-			const CoalesceExpr *both = lfirst(cell);
-			Node *array = lsecond(lsecond_node(ScalarArrayOpExpr, both->args)->args);
-
-			count += count_elements(result_of(scan->state, strip_implicit_coercions(array)),
-									most - count);
-		}
-	return count;
-}
-
-Expr *
-rewrite_policy_keys(Expr *policy, List **are_few)
-{
-	bool has_last_arm = is_orclause(policy) && is_last_arm(llast(((BoolExpr *) policy)->args));
-	List *args = NIL;
-	bool is_changed = false;
-	ListCell *cell;
-
-	if (expr_reached_part((Node *) policy) != NULL)
-	{
-		args = ((CoalesceExpr *) policy)->args;
-		*are_few = lappend(*are_few, llast(args));
-		return lsecond(args);
-	}
-	/* this comes before the tests of the arms' lists, and keeps them from running */
-	if (has_last_arm)
-		*are_few = lappend(*are_few, makeBoolConst(false, false));
-	foreach (cell, is_andclause(policy) || is_orclause(policy) ? ((BoolExpr *) policy)->args : NIL)
-	{
-		Expr *keys = rewrite_policy_keys(lfirst(cell), are_few);
-
-		is_changed |= keys != NULL;
-		/* once a row has reached the last arm, those that are the same for all rows are false */
-		if (keys != NULL || !has_last_arm || !expr_is_fixed(lfirst(cell)))
-			args = lappend(args, keys != NULL ? keys : lfirst(cell));
-	}
-	if (!is_changed)
-		return NULL;
-	return list_length(args) > 1 ? makeBoolExpr(((BoolExpr *) policy)->boolop, args, -1)
-								 : linitial(args);
 }

@@ -20,6 +20,7 @@
 #include "optimizer/paths.h"
 #include "optimizer/tlist.h"
 #include "parser/parsetree.h"
+#include "planner/key_choice.h"
 #include "planner/prefer_search.h"
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
@@ -114,10 +115,10 @@ add_table_paths(Replan *replan, RelOptInfo *rel)
 
 	if (rel->rtekind != RTE_RELATION)
 		return false;
+	key_choice_make(root, rel);
 	paths_add(root, rel);
 	filtered_paths_add(root, rel);
 	paths_test_predicates_first(root, rel);
-	prefer_keys(root, rel);
 	foreach (cell, rel->pathlist)
 	{
 		index = filtered_path_index(lfirst(cell), &distance);

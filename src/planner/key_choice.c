@@ -1,5 +1,5 @@
 /*
- * key_ranges.c: chooses between an ivfflat index with key columns and other vector indexes.
+ * key_choice.c: chooses among a table's vector indexes, if one of them has key columns.
  *
  * The time of a range scan grows with the matching rows, while a graph search gets faster. The
  * planner's costs cannot tell where they cross, because they count cached pages as reads. So the
@@ -8,6 +8,11 @@
  * A generic plan serves all values of its parameters. It gets the range scan only if that is faster
  * even for the largest range. Otherwise generic_plan.c has the statement planned for each
  * execution.
+ *
+ * With a condition such as tenant = $1 on a key column, the plan is made for a tenant of average
+ * size, and then used for the largest one, too. Searching the tenant's own rows is hardly slower
+ * than other plans even for few rows, while their time grows in proportion to the tenant's rows. So
+ * that search is chosen, unless another condition is selective and has an index.
  */
 #include "postgres.h"
 
@@ -17,12 +22,15 @@
 #include "catalog/pg_statistic.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
 #include "optimizer/restrictinfo.h"
 #include "planner/cost.h"
 #include "planner/key_paths.h"
-#include "planner/key_ranges.h"
+#include "planner/key_choice.h"
 #include "planner/path.h"
 #include "planner/path_use.h"
+#include "planner/prefer_search.h"
 #include "query/expression.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"
@@ -159,14 +167,6 @@ cost_of_search(PlannerInfo *root, const IndexPath *path, const IndexPath *ranges
 																	   : COST_OF_PREFILTERED_ROW));
 }
 
-/* Takes an index out of the choice for the query's order. */
-static void
-withdraw(RelOptInfo *rel, IndexOptInfo *index)
-{
-	index->amcanorderbyop = false;
-	path_remove_all(rel, index);
-}
-
 /* Returns the cheapest one of some IndexPaths. Unless it is given, each is its own `ranges`. */
 static Search
 cheapest(PlannerInfo *root, const List *paths, const IndexPath *ranges)
@@ -185,26 +185,93 @@ cheapest(PlannerInfo *root, const List *paths, const IndexPath *ranges)
 	return best;
 }
 
-void
-key_ranges_choose(PlannerInfo *root, RelOptInfo *rel)
+/*
+ * Returns true if an index condition compares a key column with a value that is unknown at planning
+ * time, such as a parameter.
+ */
+static bool
+has_unknown_key(const IndexPath *path)
 {
-	List *searches[2] = {NIL, NIL}; /* by has_key_ranges() */
-	List *indexes = NIL;
-	bool has_ranges = false;
-	Search range;
-	Search other;
 	ListCell *cell;
 
-	foreach (cell, root->query_pathkeys != NIL && bms_is_empty(rel->lateral_relids) ? rel->indexlist
-																					: NIL)
+	foreach (cell, key_path_quals(path))
+	{
+		Expr *clause = lfirst_node(RestrictInfo, cell)->clause;
+
+		/* the arms of a key union may hide a parameter anywhere */
+		if (is_orclause(clause))
+			return true;
+		if ((IsA(clause, OpExpr) && !IsA(get_rightop(clause), Const)) ||
+			(IsA(clause, ScalarArrayOpExpr) &&
+			 !IsA(lsecond(((ScalarArrayOpExpr *) clause)->args), Const)))
+			return true;
+	}
+	return false;
+}
+
+bool
+key_choice_filter_is_narrower(PlannerInfo *root, const IndexPath *keyed)
+{
+	const IndexOptInfo *info = keyed->indexinfo;
+	List *others = NIL;
+	Selectivity selectivity;
+	ListCell *cell;
+
+	foreach (cell, info->indrestrictinfo)
+		if (!key_path_applies(keyed, lfirst(cell)))
+			others = lappend(others, lfirst(cell));
+	selectivity = clauselist_selectivity(root, others, 0, JOIN_INNER, NULL);
+	return path_is_filter_indexed(keyed) &&
+		   selectivity * selectivity * info->rel->tuples < Max(root->limit_tuples, EXPECTED_LIMIT);
+}
+
+/* Adds a search of some keys, at a lower cost than the table's other paths without such keys. */
+static void
+add_preferred(PlannerInfo *root, RelOptInfo *rel, IndexPath *keyed)
+{
+	double factor = 1;
+	ListCell *cell;
+
+	foreach (cell, rel->pathlist)
+	{
+		const Path *path = lfirst(cell);
+		bool is_ordered = pathkeys_contained_in(keyed->path.pathkeys, path->pathkeys);
+
+		if (path->param_info == NULL && !(is_ordered && IsA(path, IndexPath) &&
+										  ((const IndexPath *) path)->indexclauses != NIL))
+			factor =
+				Min(factor, PREFERRED_FACTOR *
+								(is_ordered ? path_cost_at_limit(root, path) : path->total_cost) /
+								path_cost_at_limit(root, &keyed->path));
+	}
+	keyed->path.startup_cost *= factor;
+	keyed->path.total_cost *= factor;
+	add_path(rel, &keyed->path);
+}
+
+void
+key_choice_make(PlannerInfo *root, RelOptInfo *rel)
+{
+	List *indexes = NIL;
+	List *searches[2] = {NIL, NIL}; /* by has_key_ranges() */
+	List *kept;
+	List *preferred = NIL;
+	IndexPath *fastest = NULL;
+	bool has_keys = false;
+	ListCell *cell;
+
+	if (root->query_pathkeys == NIL || !bms_is_empty(rel->lateral_relids))
+		return;
+	foreach (cell, rel->indexlist)
 	{
 		IndexOptInfo *index = lfirst(cell);
 
-		if (handler_owns_index(index) && (index->indpred == NIL || index->predOK))
-			indexes = lappend(indexes, index);
-		has_ranges |= has_key_ranges(index);
+		if (!handler_owns_index(index) || (index->indpred != NIL && !index->predOK))
+			continue;
+		indexes = lappend(indexes, index);
+		has_keys |= handler_vector_column(index) > 0;
 	}
-	foreach (cell, has_ranges && list_length(indexes) > 1 ? indexes : NIL)
+	foreach (cell, has_keys ? indexes : NIL)
 	{
 		IndexPath *path = path_by_distance(root, rel, lfirst(cell));
 		bool is_range = has_key_ranges(lfirst(cell));
@@ -212,15 +279,34 @@ key_ranges_choose(PlannerInfo *root, RelOptInfo *rel)
 		if (path != NULL && path->path.startup_cost < LAST_RESORT_COST)
 			searches[is_range] = lappend(searches[is_range], path);
 	}
-	if (searches[true] == NIL || list_length(searches[true]) + list_length(searches[false]) == 1)
-		return;
-	range = cheapest(root, searches[true], NULL);
-	other = cheapest(root, searches[false], range.path);
-	foreach (cell, list_concat(searches[true], range.cost <= other.cost ? searches[false] : NIL))
-		if (lfirst(cell) != range.path || range.cost > other.cost)
-			withdraw(rel, lfirst_node(IndexPath, cell)->indexinfo);
+	kept = list_concat_copy(searches[true], searches[false]);
+	if (searches[true] != NIL && list_length(kept) > 1)
+	{
+		Search range = cheapest(root, searches[true], NULL);
+		Search other = cheapest(root, searches[false], range.path);
+
+		fastest = range.cost <= other.cost ? range.path : other.path;
+		kept = range.cost <= other.cost ? list_make1(range.path) : searches[false];
+	}
+	foreach (cell, root->tuple_fraction > 0 ? kept : NIL)
+		if (handler_vector_column(lfirst_node(IndexPath, cell)->indexinfo) > 0 &&
+			has_unknown_key(lfirst(cell)) && !key_choice_filter_is_narrower(root, lfirst(cell)))
+			preferred = lappend(preferred, lfirst(cell));
+	foreach (cell, list_concat_copy(searches[true], searches[false]))
+	{
+		IndexOptInfo *index = lfirst_node(IndexPath, cell)->indexinfo;
+
+		if (list_member_ptr(kept, lfirst(cell)) &&
+			(preferred == NIL || handler_vector_column(index) > 0))
+			continue;
+		index->amcanorderbyop = false;
+		path_remove_all(rel, index);
+	}
 	/* the planner may have discarded the winner's path for one of these */
-	path_add_if_missing(root, rel, range.cost <= other.cost ? range.path : other.path);
+	if (preferred == NIL)
+		path_add_if_missing(root, rel, fastest);
+	foreach (cell, preferred)
+		add_preferred(root, rel, lfirst(cell));
 }
 
 /* Returns true if a table's conditions have parameters of the statement. */
