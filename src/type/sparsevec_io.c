@@ -9,6 +9,7 @@
 
 #include "common/shortest_dec.h"
 #include "libpq/pqformat.h"
+#include "miscadmin.h"
 #include "utils/array.h"
 
 #include "dense.h"
@@ -44,21 +45,43 @@ check_duplicate(int before, int index)
 {
 	if (index == before)
 		ereport(ERROR, errcode(ERRCODE_DATA_EXCEPTION),
-				errmsg("sparsevec indices must not contain duplicates"));
+				errmsg("sparsevec indices must not contain duplicates"),
+				errhint("Give index %d only once, even if one of its values is zero.", index));
 }
 
 /* An element of a text. */
 typedef struct Element
 {
-	int index; /* from 0 */
+	int index; /* from 1; it may be out of bounds if the value is zero */
 	float value;
 } Element;
 
-/* Sorts elements by index, for qsort(). */
+/* Sorts elements by index, for qsort_interruptible(). */
 static int
-compare_elements(const void *a, const void *b)
+compare_elements(const void *a, const void *b, void *unused)
 {
-	return ((const Element *) a)->index - ((const Element *) b)->index;
+	int x = ((const Element *) a)->index;
+	int y = ((const Element *) b)->index;
+
+	return (x > y) - (x < y);
+}
+
+/*
+ * Raises an error if two of the n elements have the same index. Otherwise moves those that are not
+ * zero to the front, in ascending order, and returns their number.
+ */
+static int
+sort_nonzero(Element *elements, int n)
+{
+	int nnz = 0;
+
+	qsort_interruptible(elements, n, sizeof(Element), compare_elements, NULL);
+	for (int i = 1; i < n; i++)
+		check_duplicate(elements[i - 1].index, elements[i].index);
+	for (int i = 0; i < n; i++)
+		if (elements[i].value != 0)
+			elements[nnz++] = elements[i];
+	return nnz;
 }
 
 /*
@@ -78,12 +101,15 @@ parse_whole(const char *text, const char *p, char after, int *number)
 }
 
 /*
- * Parses the elements of a text, between braces, into `elements`, except those that are zero.
- * Returns their number. `p` is the opening brace, and `end` the slash after the closing one.
+ * Returns the elements of a text, including zeros, in a new array, and their number in *count. `p`
+ * is the opening brace, and `end` the slash after the closing one.
  */
-static int
-parse_elements(const char *text, const char *p, const char *end, int dim, Element *elements)
+static Element *
+parse_elements(const char *text, const char *p, const char *end, int dim, int *count)
 {
+	Size capacity = 128;
+	Element *elements = palloc(capacity * sizeof(Element));
+	int nnz = 0;
 	int n = 0;
 
 	if (*skip_space(p + 1) == '}')
@@ -94,21 +120,26 @@ parse_elements(const char *text, const char *p, const char *end, int dim, Elemen
 			int index;
 			float value;
 
+			CHECK_FOR_INTERRUPTS(); /* the number of zeros has no limit */
 			p = parse_whole(text, p + 1, ':', &index);
 			p = dense_parse_number(&sparsevec_type, text, p, &value);
-			if (value == 0)
-				continue;
-			if (index < 1 || index > dim)
+			if (value != 0 && (index < 1 || index > dim))
 				ereport(ERROR, errcode(ERRCODE_DATA_EXCEPTION),
 						errmsg("sparsevec index out of bounds"),
 						errdetail("Indices must be between 1 and the number of dimensions."));
-			if (n == SPARSEVEC_MAX_NNZ)
-				check_nnz(n + 1, dim);
-			elements[n++] = (Element){index - 1, value};
+			if (value != 0 && ++nnz > SPARSEVEC_MAX_NNZ)
+				check_nnz(nnz, dim);
+			if ((Size) n == capacity)
+			{
+				capacity *= 2;
+				elements = repalloc_huge(elements, capacity * sizeof(Element));
+			}
+			elements[n++] = (Element){index, value};
 		} while (*p == ',');
 	if (*p != '}' || skip_space(p + 1) != end)
 		dense_bad_text(&sparsevec_type, text, p);
-	return n;
+	*count = n;
+	return elements;
 }
 
 /* sparsevec_in(cstring, oid, typmod): parses a text such as "{1:0.5,3:2}/5". */
@@ -119,25 +150,26 @@ sparsevec_in(PG_FUNCTION_ARGS)
 	const char *text = PG_GETARG_CSTRING(0);
 	const char *start = skip_space(text);
 	const char *slash = strrchr(text, '/');
-	Element elements[SPARSEVEC_MAX_NNZ];
+	Element *elements;
 	SparseVector *v;
 	int dim;
+	int count;
 	int nnz;
 
 	if (*start != '{' || slash == NULL)
 		dense_bad_text(&sparsevec_type, text, *start != '{' ? start : text + strlen(text));
 	(void) parse_whole(text, slash + 1, '\0', &dim);
 	dense_check_dim(&sparsevec_type, dim);
-	nnz = parse_elements(text, start, slash, dim, elements);
+	elements = parse_elements(text, start, slash, dim, &count);
 	dense_check_expected(PG_GETARG_INT32(2), dim);
-	qsort(elements, nnz, sizeof(Element), compare_elements);
+	nnz = sort_nonzero(elements, count);
 	v = sparsevec_new(dim, nnz);
 	for (int i = 0; i < nnz; i++)
 	{
-		check_duplicate(i == 0 ? -1 : v->indices[i - 1], elements[i].index);
-		v->indices[i] = elements[i].index;
+		v->indices[i] = elements[i].index - 1;
 		SPARSEVEC_VALUES(v)[i] = elements[i].value;
 	}
+	pfree(elements);
 	PG_RETURN_POINTER(v);
 }
 

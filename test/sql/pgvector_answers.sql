@@ -1,5 +1,6 @@
 -- Types, results and errors of expressions with operands of several types. The expected results are
--- those of pgvector 0.8.1, except that it refuses the text "[1 2]".
+-- those of pgvector 0.8.1, except that it refuses the text "[1 2]". The text "{1:0,1:1}/5" is
+-- refused, as in pgvector 1.0.
 \pset format unaligned
 CREATE FUNCTION answer(expression text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE

@@ -49,6 +49,10 @@ TRUNCATE binary_raw; INSERT INTO binary_raw VALUES (words(5, 2, 0, 2, 1, 1056964
 TRUNCATE binary_raw; INSERT INTO binary_raw VALUES (words(5, 2, 0, 2, 2, 1056964608, 1056964608));
 \copy binary_raw to 'results/sparsevec_binary.bin' with (format binary)
 \copy binary_sparse from 'results/sparsevec_binary.bin' with (format binary)
+-- a duplicate index, of which one value is zero
+TRUNCATE binary_raw; INSERT INTO binary_raw VALUES (words(5, 2, 0, 2, 2, 1056964608, 0));
+\copy binary_raw to 'results/sparsevec_binary.bin' with (format binary)
+\copy binary_sparse from 'results/sparsevec_binary.bin' with (format binary)
 -- values
 TRUNCATE binary_raw; INSERT INTO binary_raw VALUES (words(5, 1, 0, 2, 0));
 \copy binary_raw to 'results/sparsevec_binary.bin' with (format binary)

@@ -2,6 +2,14 @@
 SELECT '{1:0.5,3:2}/5'::sparsevec, ' { 3 : 2 , 1:0.5, 2:0 } / 5 '::sparsevec,
 	'{}/5'::sparsevec(5), '{1000000000:-1e-45}/1000000000'::sparsevec;
 SELECT '{1:1,1:2}/5'::sparsevec;
+-- an index is a duplicate even if one of its values is zero
+SELECT '{1:0,1:1}/5'::sparsevec;
+SELECT '{2:1,1:1,2:-0}/5'::text::sparsevec;
+SELECT '{"{3:0,3:0}/5"}'::sparsevec[];
+-- zeros do not count towards the limit of 16,000 elements, but are checked for duplicates
+SELECT string_agg(i || ':0', ',') AS zeros FROM generate_series(1, 20000) i \gset
+SELECT ('{20001:1,' || :'zeros' || '}/20001')::sparsevec;
+SELECT ('{20000:1,' || :'zeros' || '}/20001')::sparsevec;
 SELECT '{0:1}/5'::sparsevec;
 SELECT '{6:1}/5'::sparsevec;
 SELECT '{-1:1}/5'::sparsevec;
