@@ -30,8 +30,8 @@ ivf_define_settings(bool with_pgvector_names)
 	DefineCustomIntVariable(
 		"ivfflat.probes", "Sets the number of lists that a search reads.",
 		"A search reads the fraction of the index given by this value divided by the index option "
-		"\"lists\". 0 lets each search choose how much to read.",
-		&own_session.probes, 0, 0, IVFFLAT_MAX_LISTS, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+		"\"lists\". 0 or -1 lets each search choose how much to read.",
+		&own_session.probes, 0, -1, IVFFLAT_MAX_LISTS, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable("ivfflat.iterative_scan",
 							 "Sets whether a scan continues until its LIMIT is reached.",
 							 "With \"strict_order\", rows are sorted by distance. With "
@@ -55,7 +55,6 @@ follow_pgvector(ScanSettings *s, IvfSettings *own)
 	s->iterative_scan =
 		(int) settings_pgvector("ivfflat.iterative_scan", &order, s->iterative_scan);
 	own->probes = (int) settings_pgvector("ivfflat.probes", &probes, own->probes);
-	own->probes = Max(own->probes, 0);
 	own->max_probes = (int) settings_pgvector("ivfflat.max_probes", &max_probes, own->max_probes);
 }
 
@@ -95,6 +94,7 @@ ivf_settings(Relation index, double rows, ScanSettings *settings)
 	own->min_leaves = calibrated_leaves(index, rows);
 	*settings = session;
 	follow_pgvector(settings, own);
+	own->probes = Max(own->probes, 0); /* -1 is pgvector's name for the default */
 	settings->beam_width = settings_measured_or(index, settings->beam_width);
 	if (settings->beam_width == 0 && own->probes == 0 && options->leaves != OPTION_NOT_GIVEN)
 		settings->beam_width = options->leaves;

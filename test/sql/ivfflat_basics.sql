@@ -29,7 +29,7 @@ DROP OPERATOR FAMILY l1_ops USING ivfflat;
 SHOW hnswc.leaves;
 SET hnswc.leaves = -1;
 SHOW ivfflat.probes;
-SET ivfflat.probes = -1;
+SET ivfflat.probes = -2;
 SET ivfflat.probes = 32769;
 SHOW ivfflat.iterative_scan;
 SET ivfflat.iterative_scan = strict_order;
@@ -88,6 +88,15 @@ SELECT leaves_read() = :leaves AS all, :quarter < 0.85 * cost_of_first() AS chea
 ALTER INDEX t_v SET (lists = 80);
 SELECT leaves_read() BETWEEN :leaves / 4 AND :leaves / 2 AS quarter;
 ALTER INDEX t_v SET (lists = 20);
+-- -1, pgvector's default, means the same as 0, also if the index has the option "leaves"
+SET ivfflat.probes = 0;
+SELECT leaves_read() AS read, cost_of_first() AS cost \gset default_
+SET ivfflat.probes = -1;
+SELECT leaves_read() = :default_read AS same_leaves, cost_of_first() = :default_cost AS same_cost;
+ALTER INDEX t_v SET (leaves = 7);
+SELECT leaves_read();
+ALTER INDEX t_v RESET (leaves);
+SET ivfflat.probes = 20;
 -- hnswc.leaves comes first
 SET hnswc.leaves = 3;
 SELECT leaves_read(), beam_width FROM hnswc_stats('t_v');
