@@ -3,7 +3,9 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "am/am.h"
+#include "catalog/pg_index.h"
 #include "commands/vacuum.h"
 #include "compat.h"
 #include "hnsw/hnsw.h"
@@ -13,6 +15,7 @@
 #include "ivf/ivf_options.h"
 #include "kinds.h"
 #include "library.h"
+#include "utils/syscache.h"
 
 static const IndexKind hnsw_kind = {
 	.id = KIND_GRAPH,
@@ -107,6 +110,27 @@ kinds_allow_parallel(Query *query, List **tables)
 }
 
 /*
+ * amproperty: reports that an index can order by the distance of its vector column, but not of key
+ * columns or INCLUDE columns. Returns false for all other properties, which PostgreSQL determines.
+ */
+static bool
+report_property(Oid index, int attno, IndexAMProperty property, const char *name, bool *result,
+				bool *is_null)
+{
+	HeapTuple tuple;
+
+	if (property != AMPROP_DISTANCE_ORDERABLE || attno == 0)
+		return false;
+	tuple = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(index));
+	*is_null = !HeapTupleIsValid(tuple); /* the index is not locked, and may have been dropped */
+	if (*is_null)
+		return true;
+	*result = attno == ((Form_pg_index) GETSTRUCT(tuple))->indnkeyatts;
+	ReleaseSysCache(tuple);
+	return true;
+}
+
+/*
  * The properties and callbacks that all access methods share. All other members are false or NULL.
  *
  * Strategies are those of the operator class. A scan has an ORDER BY, and conditions on key columns
@@ -119,7 +143,8 @@ kinds_allow_parallel(Query *query, List **tables)
 	.ambuild = hnswbuild, .ambuildempty = hnswbuildempty, .aminsert = hnswinsert,                 \
 	.ambulkdelete = hnswbulkdelete, .amvacuumcleanup = hnswvacuumcleanup,                         \
 	.amcostestimate = hnswcostestimate, .amvalidate = hnswvalidate, .ambeginscan = hnswbeginscan, \
-	.amrescan = hnswrescan, .amgettuple = hnswgettuple, .amendscan = hnswendscan
+	.amrescan = hnswrescan, .amgettuple = hnswgettuple, .amendscan = hnswendscan,                 \
+	.amproperty = report_property
 
 /*
  * VACUUM keeps links in maintenance_work_mem, which its
