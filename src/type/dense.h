@@ -127,6 +127,9 @@ extern int dense_parse(const DenseType *type, const char *text, float *x);
 extern void dense_receive(StringInfo message, void *x, int n, Size element_size);
 extern void dense_send(StringInfo message, const void *x, int n, Size element_size);
 
+/* Raises an error if a message that should have the binary form of a value is a text. */
+extern void dense_check_binary(const DenseType *type, const StringInfoData *message);
+
 /* Raises an error if the reserved field of a binary message is not zero. */
 extern void dense_check_unused(int unused);
 

@@ -83,9 +83,11 @@ Datum
 DENSE_FN(recv)(PG_FUNCTION_ARGS)
 {
 	StringInfo message = (StringInfo) PG_GETARG_POINTER(0);
-	int dim = (int16) pq_getmsgint(message, sizeof(int16));
 	DENSE_TYPE *result;
+	int dim;
 
+	dense_check_binary(&DENSE_DESCRIPTOR, message);
+	dim = (int16) pq_getmsgint(message, sizeof(int16));
 	dense_check_dim(&DENSE_DESCRIPTOR, dim);
 	dense_check_unused((int16) pq_getmsgint(message, sizeof(int16)));
 	dense_check_expected(PG_GETARG_INT32(2), dim);

@@ -1,5 +1,6 @@
 /*
- * dense_text.c: parses the texts of the vector types, and raises the errors for invalid ones.
+ * dense_text.c: parses the texts of the vector types, and raises the errors for invalid ones, and
+ * for texts in place of the binary form.
  *
  * The primary messages are the same as pgvector's, except that a long text is shortened.
  */
@@ -17,6 +18,8 @@
 
 /* The hints for syntax errors, by their cause. */
 static const char *const hints[] = {
+	[PARSE_BASE64] = "The text seems to be encoded in base64. Decode it into numbers first, or "
+					 "request the embedding as a list of numbers.",
 	[PARSE_BYTE_ORDER_MARK] = "The text has a byte order mark. Save the file as UTF-8 without one.",
 	[PARSE_DECIMAL_COMMA] = "The numbers seem to have decimal commas. Write them with decimal "
 							"points, and write whole numbers without leading zeros.",
@@ -29,6 +32,8 @@ static const char *const hints[] = {
 						 "quoted. A complete vector is recognized by its closing bracket.",
 	[PARSE_HEADER] = "The text seems to be a header line with the numbers of columns. Skip it with "
 					 "the option HEADER of COPY. If it is a vector, put it in brackets.",
+	[PARSE_OBJECT] = "The text seems to be a JSON object. Pass only its list of numbers, which an "
+					 "expression such as value ->> 'embedding' extracts.",
 	[PARSE_SEPARATOR] = "Separate all elements by commas, or all by white space.",
 	[PARSE_SEVERAL_VECTORS] = "The text has more than one vector. Store each in a row of its own, "
 							  "or use an array of vectors.",
@@ -71,7 +76,32 @@ bad_syntax(const DenseType *type, const char *text, const char *at, const char *
 void
 dense_bad_text(const DenseType *type, const char *text, const char *at)
 {
-	bad_syntax(type, text, at, NULL);
+	ParseStatus format = parse_other_format(text);
+
+	if (format == PARSE_OBJECT && type->sparse)
+		bad_syntax(type, text, at,
+				   "The text seems to be a JSON object. Write its indices and values as "
+				   "{index:value,...}/dimensions, without quotes.");
+	bad_syntax(type, text, at, hints[format]);
+}
+
+void
+dense_check_binary(const DenseType *type, const StringInfoData *message)
+{
+	const char *start = message->data + message->cursor;
+	int length = message->len - message->cursor;
+
+	if (length == 0)
+		return;
+	/* a valid message ends this loop within its header, whose reserved field is zero */
+	for (int i = 0; i < length; i++)
+		if (start[i] < '\t' || (start[i] > '\r' && start[i] < ' ') || start[i] > '~')
+			return;
+	ereport(ERROR, errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
+			errmsg("expected the binary form of type %s, not the text \"%s\"", type->name,
+				   excerpt(start, length, 0)),
+			errhint("Use the text format for COPY or for the parameter, or register the type with "
+					"the driver and pass a vector instead of a string."));
 }
 
 const char *

@@ -21,8 +21,12 @@
 /* From this number of elements on, "0,1,2,..." is the header that pandas writes for a matrix. */
 #define MIN_HEADER_COLUMNS 8
 
+/* Characters of three floats in base64. A shorter text without padding is more likely a word. */
+#define MIN_BASE64_LENGTH 16
+
 #define DIGITS "0123456789"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define BASE64 LETTERS DIGITS "+/"
 
 static const char openers[] = "[{(";
 static const char closers[] = "]})";
@@ -306,6 +310,37 @@ is_header(const Reader *reader, const char *text)
 		   strpbrk(text, ".(") == NULL;
 }
 
+/* Returns true if a text looks like base64, also with line breaks or in quotes: b'AACAPw=='. */
+static bool
+is_base64(const char *text)
+{
+	const char *p = skip_space(text);
+	const char *end;
+
+	p += *p == 'b' && p[1] == '\'';
+	p += is_one_of(*p, "\"'");
+	end = p + strspn(p, BASE64 "\r\n");
+	return (strspn(p, BASE64) >= MIN_BASE64_LENGTH || (end > p && *end == '=')) &&
+		   strpbrk(p, LETTERS) != NULL && *skip_space(end + strspn(end, "=\"'")) == '\0';
+}
+
+/* Returns true if the first brace of a text is followed by a key in quotes and a colon. */
+static bool
+is_object(const char *text)
+{
+	const char *brace = strchr(text, '{');
+	const char *key = brace != NULL ? skip_space(brace + 1) : "";
+	const char *end = is_one_of(*key, "\"'") ? strchr(key + 1, *key) : NULL;
+
+	return end != NULL && *skip_space(end + 1) == ':';
+}
+
+ParseStatus
+parse_other_format(const char *text)
+{
+	return is_base64(text) ? PARSE_BASE64 : is_object(text) ? PARSE_OBJECT : PARSE_SYNTAX;
+}
+
 /* Returns the most likely cause of the syntax error that the reader has recorded. */
 static ParseStatus
 find_cause(const Reader *reader, const char *text)
@@ -314,9 +349,12 @@ find_cause(const Reader *reader, const char *text)
 	const char *next = skip_space(at + (*at == ','));
 	const char *comma = strchr(text, ',');
 	bool is_separator = reader->result.status == PARSE_SEPARATOR;
+	ParseStatus format = parse_other_format(text);
 
 	if (skip_word(at, byte_order_marks) != at)
 		return PARSE_BYTE_ORDER_MARK;
+	if (format != PARSE_SYNTAX)
+		return format;
 	if (strstr(text, "...") != NULL)
 		return PARSE_ELLIPSIS;
 	if (*at == '\0' ? at != skip_space(text)

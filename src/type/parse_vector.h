@@ -32,11 +32,13 @@ typedef enum ParseStatus
 	PARSE_BAD_ELEMENT,   /* the syntax is valid, but a number is outside of the limits */
 	/* the others are syntax errors */
 	PARSE_SYNTAX, /* without a known cause */
+	PARSE_BASE64,
 	PARSE_BYTE_ORDER_MARK,
 	PARSE_DECIMAL_COMMA,
 	PARSE_ELLIPSIS,
 	PARSE_ENDS_EARLY,
 	PARSE_HEADER,
+	PARSE_OBJECT,
 	PARSE_SEPARATOR,
 	PARSE_SEVERAL_VECTORS,
 	PARSE_SINGLE_NUMBER,
@@ -71,5 +73,11 @@ skip_space(const char *p)
 
 /* Reads the elements of a text into x, which has room for limits.max_dim floats. */
 extern ParseResult parse_vector(const char *text, ParseLimits limits, float *x);
+
+/*
+ * Returns PARSE_BASE64 or PARSE_OBJECT if an invalid text seems to be base64 or a JSON object, and
+ * otherwise PARSE_SYNTAX.
+ */
+extern ParseStatus parse_other_format(const char *text);
 
 #endif /* HNSWC_PARSE_VECTOR_H */

@@ -210,11 +210,14 @@ Datum
 sparsevec_recv(PG_FUNCTION_ARGS)
 {
 	StringInfo message = (StringInfo) PG_GETARG_POINTER(0);
-	int dim = (int) pq_getmsgint(message, sizeof(int32));
-	int nnz = (int) pq_getmsgint(message, sizeof(int32));
 	int before = -1;
 	SparseVector *v;
+	int dim;
+	int nnz;
 
+	dense_check_binary(&sparsevec_type, message);
+	dim = (int) pq_getmsgint(message, sizeof(int32));
+	nnz = (int) pq_getmsgint(message, sizeof(int32));
 	dense_check_dim(&sparsevec_type, dim);
 	check_nnz(nnz, dim);
 	dense_check_unused((int) pq_getmsgint(message, sizeof(int32)));

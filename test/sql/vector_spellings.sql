@@ -51,6 +51,17 @@ SELECT reading(convert_from('\xefbbbf', 'SQL_ASCII') || '[1,2]');
 SELECT reading(left(repeat('0.123456789,', 3000), 32767)),
 	vector_dims(('[' || left(repeat('0.123456789,', 3000), 32765) || ']')::vector);
 
+-- base64 and JSON objects, in all types
+SELECT reading(input, type), count(*), string_agg(DISTINCT type, ', ')
+FROM unnest('{vector,halfvec,int8vec,sparsevec}'::text[]) type, unnest(ARRAY[
+	'AACAPw==', 'AACAPwAAAEAAAEBA', '3w+APwAAAEAAAEBA', '+/8APwAAAEA=', '"AACAPwAAAEA="',
+	$$b'AACAPwAAAEA='$$, encode(vector_send(array_fill(0.1, ARRAY[1536])::vector), 'base64'),
+	'{"embedding": [1, 2]}', $${'values': [1, 2]}$$, '[{ "text" : "So ...", "embedding": [1]}]',
+	'{"data": [{"embedding": "AACAPw=="}]}', '{"0":0.5,"1":2}']) input
+GROUP BY 1 ORDER BY 2, 3;
+-- these are neither
+SELECT readings('null', 'undefined', 'N/A', 'embedding', '{"1",None}', '1234567890123456+1');
+
 -- decimal commas
 SELECT readings('[0,0125,-0,5]', '[0,5, -0,0125]', '{"0","0125"}', '0,0125', '[1,05E-05,2,5]',
 	'[0,25 -0,5]', '0,25;-0,5', '[1; 0,5]', E'0,25\t0,5', '[1 0,5]', '["0,25"]', '{"0,25","0,5"}',
