@@ -25,27 +25,14 @@
 #include "ivf/ivf.h"
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_product.h"
-#include "ivf/ivf_route.h"
-#include "ivf/ivf_search.h"
+#include "ivf/ivf_siblings.h"
 #include "ivf/ivf_split.h"
 #include "ivf/ivf_renew.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
-/*
- * Number of siblings that are replaced together with a list. A search then scans up to 6 % more
- * rows than in a new index, compared with 18 % for 3 siblings and 45 % for none.
- */
-#define SIBLINGS 7
 /* Number of siblings for a parent that is full. They are fewer, because an insert may wait. */
 #define FULL_PARENT_SIBLINGS 3
-
-/*
- * A list with fewer entries than this is short. If it has lost half of its entries, it is merged
- * with its nearest siblings. Otherwise it may be short for a reason, as a list of outliers is. Then
- * it is only merged with those siblings that are short, too.
- */
-#define SHORT_LIST (IVF_LIST_ROWS / 3)
 
 /* A list is renewed if it has got this multiple of its entries since its centroid was computed. */
 #define TURNOVER 2
@@ -61,37 +48,6 @@
 
 /* After a split has failed, as by a timeout, inserts let the leaf grow by this factor first. */
 #define RETRY_GROWTH 1.25
-
-/* A list that is replaced. */
-typedef struct OldList
-{
-	ListRef ref;
-	uint32 slot;     /* in the parent */
-	float *centroid; /* NULL if it has none */
-	uint32 centroid_id;
-	uint8 bound[IVF_MAX_BOUND_SIZE]; /* with key columns: the start of its range */
-	List *segments;                  /* of OldSegment */
-} OldList;
-
-typedef struct OldSegment
-{
-	Segment segment;
-	uint32 taken[IVF_MAX_BLOCKS]; /* the slots that have been read */
-} OldSegment;
-
-/* The state of a replacement. */
-typedef struct Replacement
-{
-	IvfStore *store;
-	IvfSearch *search;
-	int level;
-	Segment parent; /* its block is 0 if the list is the root */
-	int nold;
-	OldList old[SIBLINGS + 1];
-	uint32 fitting;    /* number of entries whose vectors fit into memory */
-	IvfEntries *batch; /* the entries that were read last */
-	uint32 nunread;
-} Replacement;
 
 /* Returns true if a list needs a split, has lost half of its entries, or needs a renewal. */
 static bool
@@ -111,190 +67,6 @@ bool
 ivf_list_is_due(const IvfIndex *ivf, const ListCounts *counts, bool reads_table)
 {
 	return has_changed(ivf, counts, reads_table) || counts->nlive < SHORT_LIST;
-}
-
-static void
-add_old_list(Replacement *change, ListRef list, uint32 slot)
-{
-	IvfStore *store = change->store;
-	OldList *old = &change->old[change->nold++];
-	Segment first;
-
-	*old = (OldList){list, slot};
-	if (ivf_is_ordered(store->ivf))
-	{
-		ivf_segment_open_locked(store, list, change->level, &first);
-		ivf_segment_read(store, list.block, first.layout->bound, first.format->bound_size,
-						 old->bound, READ_CHECKED);
-		if (change->level > 0)
-			return;
-		old->centroid_id = first.header.centroid_id;
-		/* entries keep their codes only if they were read with the same pointer */
-		if (old->centroid_id == change->old[0].centroid_id)
-			old->centroid = change->old[0].centroid;
-	}
-	if (old->centroid == NULL)
-		ivf_read_centroid(store, list.block,
-						  old->centroid = palloc(store->ivf->dims * sizeof(float)));
-}
-
-/* Returns a replacement that has one old list so far. */
-static Replacement
-begin_replacement(IvfStore *store, ListRef list, int level)
-{
-	Replacement change = {
-		.store = store,
-		.search = ivf_search_create(store),
-		.level = level,
-		.fitting = ivf_entries_fitting(store->ivf, maintenance_memory()),
-		.batch = ivf_entries_create(store, level, included_columns_open(store->reader.rel)),
-	};
-
-	add_old_list(&change, list, 0);
-	return change;
-}
-
-/*
- * Updates the slot and the bound of an old list, and sets *parent. Returns false if the list is not
- * in the tree.
- */
-static bool
-find_parent_by_key(Replacement *change, OldList *old, Segment *parent)
-{
-	IvfMeta meta;
-	RoutedList found = ivf_route(change->store, old->bound, change->level, &meta, parent);
-
-	old->slot = found.slot;
-	memcpy(old->bound, found.bound, sizeof(old->bound));
-	return found.ref.id == old->ref.id;
-}
-
-/*
- * Finds the parent of old[0] by its bound, or by its centroid, which stays the query of
- * change->search. Returns false if the list is not in the tree.
- */
-static bool
-find_parent(Replacement *change)
-{
-	IvfSearch *search = change->search;
-
-	if (ivf_is_ordered(change->store->ivf))
-		return find_parent_by_key(change, change->old, &change->parent);
-	ivf_search_start(search, &(IvfQuery){change->old[0].centroid, METRIC_L2});
-	for (double wanted = 1;; wanted *= 8)
-	{
-		ivf_descend(search, change->level, wanted);
-		for (int i = 0; i < search->nlists; i++)
-		{
-			if (search->lists[i].id != change->old[0].ref.id)
-				continue;
-			change->parent.ref.block = 0;
-			if (search->inner.nhits > 0)
-			{
-				change->old[0].slot = search->inner.hits[i].slot;
-				ivf_segment_open_locked(change->store, search->inner.hits[i].segment,
-										change->level + 1, &change->parent);
-			}
-			return true;
-		}
-		if (search->has_all)
-			return false;
-	}
-}
-
-/*
- * Adds the `most` nearest siblings of old[0], which has `nentries`, to the old lists, as far as
- * their entries fit into memory.
- */
-static void
-add_siblings(Replacement *change, uint32 nentries, int most, bool only_short)
-{
-	IvfSearch *search = change->search;
-
-	if (change->parent.ref.block == 0)
-		return;
-	ivf_nearest_children(search, change->parent.ref, change->level, most + 1);
-	for (int i = 0; i < search->nlists && change->nold <= most; i++)
-	{
-		ListRef sibling = search->lists[i];
-		ListCounts counts;
-
-		if (sibling.id == change->old[0].ref.id)
-			continue;
-		if (!ivf_count_list(change->store, sibling, &counts))
-			ivf_raise_wrong_id(change->store, sibling);
-		if ((only_short && counts.nlive >= SHORT_LIST) ||
-			nentries + counts.nlive > Min(change->fitting, (most + 2) * IVF_SPLIT_ROWS))
-			continue;
-		nentries += counts.nlive;
-		add_old_list(change, sibling, search->inner.hits[i].slot);
-	}
-}
-
-/* With key columns: adds the shorter neighbor of old[0], which has `nentries`, if both fit. */
-static void
-add_neighbor(Replacement *change, uint32 nentries)
-{
-	ListRef neighbors[2];
-	ListRef chosen = {0};
-	uint32 least = Min(change->fitting, 2 * IVF_SPLIT_ROWS) - nentries;
-	Segment parent;
-
-	if (change->parent.ref.block == 0)
-		return;
-	ivf_route_neighbors(change->store, &change->parent, change->old[0].slot, neighbors);
-	for (int i = 0; i < lengthof(neighbors); i++)
-	{
-		ListCounts counts;
-
-		if (neighbors[i].block != 0 && ivf_count_list(change->store, neighbors[i], &counts) &&
-			counts.nlive < least)
-		{
-			chosen = neighbors[i];
-			least = counts.nlive;
-		}
-	}
-	if (chosen.block == 0)
-		return;
-	add_old_list(change, chosen, 0);
-	if (!find_parent_by_key(change, &change->old[1], &parent) ||
-		parent.ref.id != change->parent.ref.id)
-		ivf_raise_wrong_id(change->store, chosen);
-}
-
-/*
- * Updates the slot of an old list. Returns false if it is no child of the parent any more. Without
- * key columns, change->search has all children.
- */
-static bool
-find_sibling(Replacement *change, OldList *old)
-{
-	const IvfSearch *search = change->search;
-	Segment parent;
-
-	if (ivf_is_ordered(change->store->ivf))
-		return find_parent_by_key(change, old, &parent) && parent.ref.id == change->parent.ref.id;
-	for (int i = 0; i < search->nlists; i++)
-		if (search->lists[i].id == old->ref.id)
-		{
-			old->slot = search->inner.hits[i].slot;
-			return true;
-		}
-	return false;
-}
-
-/* Leaves out the old lists that are no children of the parent any more, and updates the slots. */
-static void
-keep_siblings(Replacement *change)
-{
-	if (change->nold > 1 && !ivf_is_ordered(change->store->ivf))
-		ivf_nearest_children(change->search, change->parent.ref, change->level, IVF_MAX_SLOTS);
-	for (OldList *old = change->old + change->nold - 1; old > change->old; old--)
-		if (!find_sibling(change, old))
-		{
-			ivf_entries_remove_list(change->batch, old->ref.id);
-			*old = change->old[--change->nold];
-		}
 }
 
 /* Returns the OldSegment that a list has for a block, or a new one. */
@@ -547,9 +319,9 @@ exchange_lists(Replacement change, const IvfPartition *partition)
 	while (entries->n == 0 && change.parent.ref.block != 0 &&
 		   ivf_count_live(&change.parent.header) == change.nold)
 	{
-		change = begin_replacement(store, change.parent.ref, change.level + 1);
+		change = ivf_begin_replacement(store, change.parent.ref, change.level + 1);
 		chain = chain_old_segments(&change, chain);
-		if (!find_parent(&change))
+		if (!ivf_find_parent(&change))
 			ivf_raise_wrong_id(store, change.old[0].ref);
 	}
 	if (change.parent.ref.block != 0)
@@ -581,11 +353,14 @@ finish_replacement(Replacement *change)
 	return partition;
 }
 
-/* Like find_parent(), but first replaces a parent that has too few free slots for the new lists. */
+/*
+ * Like ivf_find_parent(), but first replaces a parent that has too few free slots for the new
+ * lists.
+ */
 static bool
 find_parent_with_room(Replacement *change)
 {
-	while (find_parent(change))
+	while (ivf_find_parent(change))
 	{
 		const Segment *parent = &change->parent;
 		Replacement above;
@@ -593,11 +368,11 @@ find_parent_with_room(Replacement *change)
 		if (parent->ref.block == 0 ||
 			parent->layout->capacity - ivf_count_live(&parent->header) >= IVF_MAX_NEW_LISTS)
 			return true;
-		above = begin_replacement(change->store, parent->ref, change->level + 1);
+		above = ivf_begin_replacement(change->store, parent->ref, change->level + 1);
 		if (!find_parent_with_room(&above))
 			ivf_raise_wrong_id(change->store, parent->ref);
 		if (!ivf_is_ordered(change->store->ivf))
-			add_siblings(&above, ivf_count_live(&parent->header), FULL_PARENT_SIBLINGS, false);
+			ivf_add_siblings(&above, ivf_count_live(&parent->header), FULL_PARENT_SIBLINGS, false);
 		read_first_batch(&above);
 		(void) finish_replacement(&above);
 	}
@@ -615,7 +390,7 @@ ivf_split_if_long(IvfStore *store, ListRef leaf, const ListCounts *counts)
 		return;
 	ivf_segment_write(store, leaf.block, offsetof(SegmentHeader, split_tried),
 					  sizeof(counts->nlive), &counts->nlive);
-	change = begin_replacement(store, leaf, 0);
+	change = ivf_begin_replacement(store, leaf, 0);
 	if (find_parent_with_room(&change))
 	{
 		read_first_batch(&change);
@@ -642,7 +417,7 @@ read_exact_vectors(Replacement *change, Relation heap)
 	locks_acquire_maintenance(index);
 	if (!find_parent_with_room(change))
 		return false;
-	keep_siblings(change);
+	ivf_keep_siblings(change);
 	return true;
 }
 
@@ -669,19 +444,19 @@ replace_if_due(IvfStore *store, Relation heap, ListRef list)
 		!ivf_list_is_due(store->ivf, &counts, heap != NULL))
 		return NIL;
 	needed = has_changed(store->ivf, &counts, heap != NULL);
-	change = begin_replacement(store, list, counts.level);
+	change = ivf_begin_replacement(store, list, counts.level);
 	if (!find_parent_with_room(&change))
 		return NIL;
 	if (ivf_is_ordered(store->ivf))
 	{
 		if (counts.nlive < SHORT_LIST && counts.nlive > 0)
-			add_neighbor(&change, counts.nlive);
+			ivf_add_neighbor(&change, counts.nlive);
 	}
 	/* the codes of siblings would lose precision without their exact vectors */
 	else if (needed && (heap != NULL || counts.level > 0 || ivf_has_exact_vectors(store->ivf)))
-		add_siblings(&change, counts.nlive, SIBLINGS, false);
+		ivf_add_siblings(&change, counts.nlive, SIBLINGS, false);
 	else if (counts.nlive < SHORT_LIST && counts.nlive > 0)
-		add_siblings(&change, counts.nlive, SIBLINGS, true);
+		ivf_add_siblings(&change, counts.nlive, SIBLINGS, true);
 	if (!needed && change.nold == 1)
 		return NIL;
 	read_first_batch(&change);
