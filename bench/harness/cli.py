@@ -212,7 +212,7 @@ def create_parser():
 
 
 def install_packages():
-    install.enter_python_environment()
+    install.enter_python_environment(install.PINNED_PYTHON)
     if subprocess.run([ROOT / "test/tools/deps", "server", "bench"], check=False).returncode:
         raise Failure("the packages of the benchmark are not installed")
 

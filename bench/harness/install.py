@@ -17,6 +17,7 @@ CONDA_PACKAGES = {
     "models": ("onnxruntime=*=*cpu*", "pytorch-cpu", "transformers", "numpy"),
 }
 VENV = ROOT / "test/tools/venv"
+PINNED_PYTHON = "python" + (ROOT / ".python-version").read_text().strip()
 SOURCES = ("Makefile", "hnswc.control", "migrate/*.sql", "sql/*.*", "src/**/*.[ch]", "src/*.map")
 
 
@@ -53,11 +54,11 @@ def conda_version(environment, package):
     return json.loads(record.read_text())["version"]
 
 
-def enter_python_environment() -> None:
+def enter_python_environment(python: str = "") -> None:
     """Starts the program again with the packages of requirements.txt, unless it has them."""
-    path = cache("python")
+    path = cache(python or "python")
     if Path(sys.prefix) != path:
-        run(VENV, path, input=(ROOT / "bench/requirements.txt").read_text())
+        run(VENV, path, python, input=(ROOT / "bench/requirements.txt").read_text())
         os.execv(path / "bin/python", [path / "bin/python", *sys.argv])
 
 
@@ -65,7 +66,8 @@ def pypi_environment(package, version):
     """Returns the directory of a virtual environment with numpy and a package from PyPI."""
     path = cache("pypi") / f"{package}-{version}"
     try:
-        run(VENV, path, input=f"{package}=={version}\nnumpy=={metadata.version('numpy')}")
+        run(VENV, path, PINNED_PYTHON,
+            input=f"{package}=={version}\nnumpy=={metadata.version('numpy')}")
     except Failure as failure:
         raise Unavailable(f"pip could not install {package} {version} from PyPI: "
                           + str(failure).splitlines()[-1]) from None

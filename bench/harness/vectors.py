@@ -9,7 +9,6 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
-import h5py
 import numpy as np
 
 from . import mixture, sentences
@@ -275,6 +274,8 @@ def read_set(path, args):
     if path.name == FASHION:
         return fashion_mnist("train"), fashion_mnist("t10k"), {}, {}, "l2"
     if path.is_file():
+        import h5py  # only in the Python of .python-version
+
         with h5py.File(path) as file:
             base, queries = (np.asarray(file[name], np.float32) for name in ("train", "test"))
             return base, queries, {}, {}, HDF5_METRICS.get(file.attrs.get("distance"))
