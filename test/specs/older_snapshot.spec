@@ -22,8 +22,8 @@ step boosted { SELECT id FROM t ORDER BY (v <-> '[0,0]') - 0.01 * w LIMIT 1; }
 step in_parent { SELECT id FROM parent ORDER BY (v <-> '[0,0]') - 0.01 * w LIMIT 1; }
 step null_first { SELECT id FROM t ORDER BY 0.01 * bonus - (v <-> '[0,0]') DESC LIMIT 1; }
 step commit { COMMIT; }
-step knows { SELECT split_part(bm25_prefix_query('t', 'simple', 'sec')::text, ':', 2) <>
-	split_part(bm25_prefix_query('t', 'simple', 'seq')::text, ':', 2) AS knows; }
+step knows { SELECT replace(bm25_prefix_query('t', 'simple', 'sec')::text, 'sec', 'seq') <>
+	bm25_prefix_query('t', 'simple', 'seq')::text AS knows; }
 
 session writer
 step check { UPDATE t SET w = 1 WHERE id = 0; ALTER TABLE t ADD CONSTRAINT small

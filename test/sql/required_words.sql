@@ -152,7 +152,16 @@ SELECT condition, total(condition, :'weights') FROM unnest(ARRAY['# * -1 > 0', '
 	'(0.1 - #)::real > 0.2', '# * -1 >= 0', '# * -1 < 1', '(0.1 - #)::real > 0.1',
 	'coalesce(#, -1) < 0']) condition;
 
--- In a search as you type, the typed word itself comes first, and a stop word loses its accents.
+-- A query from a function in FROM reaches the index, so that no other row is read.
+CREATE FUNCTION rare() RETURNS tsquery STABLE LANGUAGE plpgsql AS $$ BEGIN RETURN 'rare'; END $$;
+INSERT INTO t VALUES (-1, 1, 'rare');
+SELECT jsonb_path_query_array(plan, 'strict $.**."Index Cond"')::text ~ '@@' AS applied,
+	plan -> 'Actual Rows' = '1' AS found, rows_removed(plan)
+FROM plan_of(format('SELECT id FROM t, rare() q WHERE words @@ q ORDER BY words <#> %L LIMIT 10',
+	:'weights')) plan;
+DROP FUNCTION rare;
+
+-- In a search as you type, the typed word itself is favored, and a stop word loses its accents.
 CREATE TABLE people AS SELECT name, to_tsvector('german', name) AS words
 	FROM unnest(U&'{Ada Leeds,Bo Leeson,Cy Leeuwen,Mara Lee,Max F\00FCrst}'::text[]) name;
 CREATE INDEX ON people USING inverted (words);

@@ -28,6 +28,7 @@
 #include "query/chain.h"
 #include "query/expression.h"
 #include "rewrite/rewriteManip.h"
+#include "utils/fmgroids.h"
 
 /*
  * Returns the condition that runs an input before the search. That is needed even if the input is
@@ -100,8 +101,26 @@ runs_for_outer_rows(const QueryLevel *level)
 		   (contain_vars_of_level((Node *) level->query, 1) || runs_for_outer_rows(level->outer));
 }
 
+/* Returns the conditions that an index applies if their values are known: thresholds and @@. */
+static List *
+indexable_conditions(const Joins *joins)
+{
+	List *found = joins_thresholds(joins);
+	ListCell *cell;
+
+	foreach (cell, joins_conditions(joins))
+	{
+		List *args;
+		Oid function = expr_function(lfirst(cell), &args);
+
+		if (function == F_TS_MATCH_VQ || function == F_TS_MATCH_QV)
+			found = lappend(found, lfirst(cell));
+	}
+	return found;
+}
+
 /*
- * Replaces the inputs that supply a value to the sort key `key`, or to a threshold of a distance.
+ * Replaces the inputs that supply a value to the sort key `key`, or to an indexable condition.
  * If `key` is a column of one of the query's own subqueries or WITH queries, and that has no LIMIT,
  * does so there.
  */
@@ -134,7 +153,7 @@ replace_inputs_of_key(const QueryLevel *level, Node *key, bool knows_params)
 	if (!expr_has_distance(key) || expr_is_volatile(key))
 		return;
 	joins_find(query, &joins);
-	tables = bms_intersect(pull_varnos(NULL, (Node *) lcons(key, joins_thresholds(&joins))),
+	tables = bms_intersect(pull_varnos(NULL, (Node *) lcons(key, indexable_conditions(&joins))),
 						   joins.inner);
 	/* A volatile condition on an input alone is tested once, but would be tested for each row. */
 	foreach (cell, joins_conditions(&joins))
