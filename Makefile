@@ -1,7 +1,7 @@
 # hnswc, built by PGXS.
 #
 #   make && make install     installs hnswc and hnswc_pgvector; needs the server's headers
-#   make install-vector      also installs it under the name "vector", which some clients create
+#   make install-vector      also installs it as "vector", for clients on servers without pgvector
 #   make uninstall           removes all files
 #
 #   make demo [KEEP=1]       searches words by meaning; KEEP=1 leaves the server running
@@ -125,7 +125,8 @@ install-vector: $(VECTOR_FILES) install
 	if [ -n "$$files" ]; then \
 		echo "pgvector is installed in this server," \
 			"and hnswc under the name \"vector\" would take its place:" $$files >&2; \
-		echo "Remove pgvector first, or use hnswc under its own name: see docs/MIGRATION.md" >&2; \
+		echo "Keep pgvector, and run CREATE EXTENSION hnswc_pgvector CASCADE in your database:" \
+			"see docs/FRAMEWORKS.md. To replace pgvector, see docs/MIGRATION.md." >&2; \
 		exit 1; fi
 	@# PostgreSQL might choose a path through the scripts of an earlier release
 	@rm -f $$(grep -sl '^-- hnswc ' '$(extension_dir)'/vector--*.sql)

@@ -46,7 +46,12 @@ BEGIN
 	END IF;
 	IF new.name IS NULL OR new.name = 'vector' AND new.comment NOT LIKE 'hnswc %' THEN
 		RAISE EXCEPTION 'hnswc is not installed on this server under the name "%"', target
-			USING HINT = 'Run make install, or make install-vector.';
+			USING HINT = CASE
+				WHEN target = 'hnswc' THEN 'Run make install.'
+				WHEN new.name IS NULL THEN 'Run make install-vector.'
+				ELSE 'This name belongs to pgvector here.  For a client that needs it, run '
+					'CREATE EXTENSION hnswc_pgvector CASCADE in another database: '
+					'see docs/FRAMEWORKS.md.' END;
 	END IF;
 	IF old.installed_version <> old.default_version THEN
 		RAISE EXCEPTION 'extension "%" has version %, but % is installed', source, old.installed_version, old.default_version

@@ -29,8 +29,8 @@ BEGIN
 		RAISE EXCEPTION 'type "vector" already exists'
 			USING ERRCODE = 'duplicate_object',
 			DETAIL = format('This database already has hnswc, as the extension "%s".', other.extname),
-			HINT = 'No action is needed, because "hnswc" and "vector" are two names for the same extension.  '
-				'To change the name, see docs/MIGRATION.md.';
+			HINT = '"hnswc" and "vector" are two names for the same extension.  If a client needs '
+				'the other name, run migrate/rename_extension.sql: see docs/MIGRATION.md.';
 	ELSE
 		RAISE EXCEPTION 'type "vector" already exists'
 			USING ERRCODE = 'duplicate_object',
