@@ -20,6 +20,8 @@ IVF_STEPS = (*STEPS, 1500, 2000, 3000)
 SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "hnswc.leaves", "btree": "", "inverted": "",
             "gin": ""}
 FLAGS = {*SETTINGS, "untuned", "included", "keyed", "plain", "reuse", "grown", "halfvec"}
+# The defaults of pgvector 1.0, for the package of 0.8.
+PGVECTOR_DEFAULTS = {"hnsw.iterative_scan": "strict_order", "hnsw.max_scan_tuples": 20000}
 RENAMED_METHODS = {("hnswc_pgvector", "hnsw"): "hnswc", ("hnswc_pgvector", "ivfflat"): "hnswc_ivf"}
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
 
@@ -77,7 +79,8 @@ class Postgres(Side):
         names = server.setting_names(self.installation.bindir)
         self.given_settings = {name: self.options.pop(name) for name in list(self.options)
                                if "." in name or name in names}
-        self.settings = ({} if "untuned" in self.flags else server.TUNED) | self.given_settings
+        self.settings = ((PGVECTOR_DEFAULTS if self.engine == "pgvector" else {})
+                         | ({} if "untuned" in self.flags else server.TUNED) | self.given_settings)
         self.server = self.db = self.lock = None
         self.definition = None  # of the vector index
         self.own_settings = []  # names of the extension's settings, known once the server has run
@@ -271,8 +274,8 @@ class Postgres(Side):
 
     def filter_settings(self, condition):
         """Returns the settings without which a search with the Filter would find too few rows."""
-        name = f"{self.method}.iterative_scan"
-        needed = condition and self.engine == "pgvector"
+        name = "ivfflat.iterative_scan"
+        needed = condition and self.engine == "pgvector" and self.method == "ivfflat"
         return {name: self.settings.get(name, "relaxed_order")} if needed else {}
 
     def beam_width_series(self):

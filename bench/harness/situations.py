@@ -8,7 +8,7 @@ from . import search, sql, vectors
 from .common import Failure, say
 from .rounds import alternate, interpolate, ratio
 
-DEFAULT_EF_SEARCH = 40  # pgvector returns no more rows than this, unless the setting is raised
+DEFAULT_EF_SEARCH = 40  # pgvector's; searches for more rows raise it to their LIMIT
 
 
 def start_standby(side):
