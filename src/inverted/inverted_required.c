@@ -41,7 +41,7 @@ struct Formula
 	double most;        /* it is true for no more rows than this */
 };
 
-/* How a tsquery is translated. */
+/* The state of the translation of a tsquery. */
 typedef struct Translation
 {
 	TSQuery query;

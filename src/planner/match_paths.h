@@ -20,7 +20,7 @@ extern bool match_is_path(const Path *path);
  */
 extern IndexOptInfo *match_required_index(PlannerInfo *root, IndexOptInfo *index, const List *used);
 
-/* Returns false if a bitmap has a scan of such a copy that lacks a query or a key. */
+/* Returns false if a bitmap scans an inverted index without a query, or without its keys. */
 extern bool match_is_usable(const Path *bitmap);
 
 #endif /* HNSWC_MATCH_PATHS_H */

@@ -32,8 +32,8 @@ extern void internals_pin_row(VectorScan *so, const ItemPointerData *tid);
  */
 extern void internals_count_removed(VectorScan *so, double by_filter, double by_recheck);
 /*
- * Adds the TIDs that a forward scan of a btree finds on its next page to a TID set. Returns their
- * cost (strategy.h) without that of the buffers, and 0 at the end of the scan.
+ * Adds the TIDs that a forward scan of a btree finds on its next page to a TID set. Returns the CPU
+ * cost (strategy.h), which excludes reading buffers, or 0 at the end of the scan.
  */
 extern double internals_read_btree(IndexScanDesc btree, TidSet *rows);
 

@@ -385,8 +385,8 @@ extern double scan_prefilter_cost(const VectorScan *so);
  */
 extern void scan_ask_join(VectorScan *so, double next_step);
 /*
- * Restarts a pre-filter with a smaller TID set, if so many of its rows fail the rest of the filter
- * that this pays. No row may wait for rows_end_batch().
+ * Restarts a pre-filter with a smaller TID set, if collecting that set costs less than testing the
+ * rows that fail the rest of the filter. Call rows_end_batch() first.
  */
 extern void scan_review(VectorScan *so);
 /* Returns true if the joins drop enough rows to make prechecks worthwhile. */
