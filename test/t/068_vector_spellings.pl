@@ -112,7 +112,7 @@ foreach my $type (sort keys %elements)
 
 # The statements of the upgrade guide concern exactly the texts that are refused.
 my $guide = slurp_file("$FindBin::RealBin/../../docs/UPGRADING.md");
-my ($find_headers, $correct) = $guide =~ /^((?:SELECT \* FROM|UPDATE) t .*?;)$/gms;
+my ($find_headers, $find_repeated, $correct) = $guide =~ /^((?:SELECT \* FROM|UPDATE) t .*?;)$/gms;
 $node->safe_psql(
 	'postgres', q{
 	CREATE FUNCTION is_refused(input text) RETURNS bool LANGUAGE plpgsql AS $$
@@ -144,5 +144,13 @@ is( $node->safe_psql(
 		FROM t WHERE is_refused(c) OR c IN (SELECT c FROM headers)}),
 	'30|t',
 	'the upgrade step finds the header lines, which are refused');
+is( $node->safe_psql(
+		'postgres', qq{
+		TRUNCATE t;
+		INSERT INTO t VALUES ('{1:0,1:1}/5'), ('{2:1, 02 :0}/5'), ('{1:0,2:1}/5'), ('{}/5');
+		CREATE VIEW repeated AS $find_repeated
+		SELECT string_agg(c, ';') FROM repeated}),
+	'{1:0,1:1}/5;{2:1, 02 :0}/5',
+	'the upgrade step finds the texts that repeat an index');
 $node->stop;
 done_testing();
