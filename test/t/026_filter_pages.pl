@@ -102,11 +102,9 @@ foreach my $kind ('hnsw', 'ivfflat')
 	}
 
 	# Nearly all rows pass the condition that has an index, and hardly any the other one.
-	my ($alone, $both) = averages(
-		$adaptive, 'pages(search(c, q))',
-		6,
-		'known + 0 < 12',
-		'known + 0 < 12 AND place > 0');
+	my ($alone, $both) =
+		map { averages($_, 'pages(search(c, q))', 6, 'known + 0 < 12 AND place > 0') }
+		"$adaptive; BEGIN; DROP INDEX t_place_idx", $adaptive;
 	cmp_ok($both, '<', 1.2 * $alone, "$kind: $both pages with a useless index, $alone without");
 
 	my @conditions = map { ("missing < $_", "place < $_") } 360, 1200, 3600;
