@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "index/column/element.h"
+#include "index/column/ordered_key.h"
 #include "inverted/inverted_required.h"
 #include "miscadmin.h"
 #include "tsearch/ts_type.h"
@@ -60,6 +61,13 @@ make_formula(FormulaKind kind)
 	return formula;
 }
 
+static void
+add_operand(Formula *outer, Formula *operand)
+{
+	outer->operands = lappend(outer->operands, operand);
+	outer->size += operand->size;
+}
+
 /* Adds an operand. The operands of a nested AND or OR become those of the outer one. */
 static void
 add_translated(Formula *outer, const QueryItem *item, Translation how)
@@ -96,10 +104,8 @@ add_translated(Formula *outer, const QueryItem *item, Translation how)
 			add_translated(formula, item + item->qoperator.left, how);
 		add_translated(formula, item + 1, how);
 	}
-	if (formula == outer)
-		return;
-	outer->operands = lappend(outer->operands, formula);
-	outer->size += formula->size;
+	if (formula != outer)
+		add_operand(outer, formula);
 }
 
 /* Returns the AND of the keys' queries, or NULL if no key has one. */
@@ -110,17 +116,29 @@ translate_keys(const ScanKeyData *keys, int nkeys, bool is_certain, bool *is_exa
 
 	for (const ScanKeyData *key = keys; key < keys + nkeys; key++)
 	{
-		TSQuery query;
+		const Datum *queries = NULL;
+		int n = 0;
+		Formula *any;
 
 		if (!key_requires_words(key))
 			continue;
 		if (all == NULL)
 			all = make_formula(FORMULA_AND);
-		query = key->sk_flags & SK_ISNULL ? NULL : (TSQuery) PG_DETOAST_DATUM(key->sk_argument);
-		if (query == NULL || query->size == 0)
-			all->operands = lappend(all->operands, make_formula(FORMULA_OR));
-		else
-			add_translated(all, GETQUERY(query), (Translation){query, is_certain, false, is_exact});
+		if (!(key->sk_flags & SK_ISNULL))
+			queries = condition_values(key->sk_argument, key->sk_flags & SK_SEARCHARRAY, &n);
+		any = n == 1 ? all : make_formula(FORMULA_OR);
+		for (int i = 0; i < n; i++)
+		{
+			TSQuery query = (TSQuery) PG_DETOAST_DATUM(queries[i]);
+
+			if (query->size == 0)
+				add_operand(any, make_formula(FORMULA_OR));
+			else
+				add_translated(any, GETQUERY(query),
+							   (Translation){query, is_certain, false, is_exact});
+		}
+		if (any != all)
+			add_operand(all, any);
 	}
 	return all;
 }

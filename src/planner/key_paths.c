@@ -216,7 +216,7 @@ key_required_words(const IndexOptInfo *info)
 	{
 		Node *condition = (Node *) lfirst_node(RestrictInfo, cell)->clause;
 
-		if (IsA(condition, OpExpr) && filter_key_find(condition, index, info->rel->relid) != NULL)
+		if (!is_orclause(condition) && filter_key_find(condition, index, info->rel->relid) != NULL)
 			conditions = lappend(conditions, lfirst(cell));
 	}
 	index_close(index, NoLock);
@@ -228,10 +228,15 @@ key_clause_requires_words(const IndexOptInfo *index, const IndexClause *clause)
 {
 	const Expr *qual =
 		key_is_union(clause) ? NULL : linitial_node(RestrictInfo, clause->indexquals)->clause;
+	Oid opno;
 
-	return qual != NULL && IsA(qual, OpExpr) && index->opcintype[clause->indexcol] == TSVECTOROID &&
-		   get_op_opfamily_strategy(((const OpExpr *) qual)->opno,
-									index->opfamily[clause->indexcol]) == HNSWC_REQUIRE_STRATEGY;
+	if (qual == NULL || !(IsA(qual, OpExpr) || IsA(qual, ScalarArrayOpExpr)) ||
+		index->opcintype[clause->indexcol] != TSVECTOROID)
+		return false;
+	opno = IsA(qual, OpExpr) ? ((const OpExpr *) qual)->opno
+							 : ((const ScalarArrayOpExpr *) qual)->opno;
+	return get_op_opfamily_strategy(opno, index->opfamily[clause->indexcol]) ==
+		   HNSWC_REQUIRE_STRATEGY;
 }
 
 bool

@@ -50,7 +50,7 @@ key_is_union(const IndexClause *clause)
 
 /* Returns a table's RestrictInfos with @@ that a search of the index applies itself. */
 extern List *key_required_words(const IndexOptInfo *index);
-/* Returns true if an IndexClause is words @@ query. */
+/* Returns true if an IndexClause is words @@ query, or words @@ ANY (queries). */
 extern bool key_clause_requires_words(const IndexOptInfo *index, const IndexClause *clause);
 /* Returns the RestrictInfos by which a path's scan selects its keys. */
 extern List *key_path_quals(const IndexPath *path);

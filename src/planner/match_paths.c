@@ -235,7 +235,8 @@ estimate_matches(PlannerInfo *root, IndexPath *path, double loop_count, Cost *st
 		if (clause->indexcol < handler_vector_column(index))
 			keys = lappend(keys, clause);
 		else
-			has_match |= IsA(linitial_node(RestrictInfo, clause->indexquals)->clause, OpExpr);
+			has_match |= IsA(linitial_node(RestrictInfo, clause->indexquals)->clause, OpExpr) ||
+						 key_clause_requires_words(index, clause);
 	}
 	hide_rechecks(path);
 	genericcostestimate(root, path, loop_count, &costs);

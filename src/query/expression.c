@@ -377,6 +377,14 @@ expr_function(Node *expr, List **args)
 }
 
 Node *
+expr_without_relabeling(const void *expr)
+{
+	while (expr != NULL && IsA(expr, RelabelType))
+		expr = ((const RelabelType *) expr)->arg;
+	return (Node *) expr;
+}
+
+Node *
 expr_int8(int64 value)
 {
 	return (Node *) makeConst(INT8OID, -1, InvalidOid, sizeof(int64), Int64GetDatum(value), false,

@@ -63,6 +63,8 @@ extern bool expr_sorts_descending(Node *expr, Oid sortop);
  * other expressions.
  */
 extern Oid expr_function(Node *expr, List **args);
+/* Returns an expression without outer casts that do not change its value, as varchar to text. */
+extern Node *expr_without_relabeling(const void *expr);
 /* Returns a constant of type int8. */
 extern Node *expr_int8(int64 value);
 /* Builds `condition IS TRUE`, or another such test. */

@@ -35,19 +35,11 @@ key_expression(Relation index, int column)
 	return (Node *) makeVar(1, numbers[column], type, typmod, collation, 0);
 }
 
-static Node *
-without_relabeling(Node *expr)
-{
-	while (IsA(expr, RelabelType))
-		expr = (Node *) ((RelabelType *) expr)->arg;
-	return expr;
-}
-
 /* An IsColumn callback. */
 static bool
 is_key(Node *expr, void *key)
 {
-	return equal(without_relabeling(expr), without_relabeling(key));
+	return equal(expr_without_relabeling(expr), expr_without_relabeling(key));
 }
 
 /* Returns true if an equality has the same results with an index's collation as with its own. */
@@ -94,21 +86,21 @@ add_arm(FilterKey *keys, Node *arm, Node *key, Relation index)
 			!expr_may_fail(found->value, NULL) && !expr_has_param(found->value, PARAM_EXEC));
 }
 
-/* Returns the FilterKey for words @@ query, or NULL if an operator is another one. */
+/* Returns the FilterKey for words @@ query or words @@ ANY (queries), or else NULL. */
 static FilterKey *
-find_required_words(const OpExpr *condition, Relation index, Index table)
+find_required_words(Node *condition, Relation index, Index table)
 {
 	int column = element_column(index);
 	Comparison *found;
 	FilterKey *keys;
 	Node *words;
 
-	if (index->rd_opcintype[column] != TSVECTOROID || condition->opresulttype != BOOLOID)
+	if (index->rd_opcintype[column] != TSVECTOROID || exprType(condition) != BOOLOID)
 		return NULL;
 	words = key_expression(index, column);
 	ChangeVarNodes(words, 1, (int) table, 0);
 	found = palloc(sizeof(Comparison));
-	if (!comparison_find((Node *) condition, is_key, words, found) ||
+	if (!comparison_find(condition, is_key, words, found) || found->needs_all ||
 		get_op_opfamily_strategy(found->opno, index->rd_opfamily[column]) !=
 			HNSWC_REQUIRE_STRATEGY ||
 		contain_vars_of_level(found->value, 0) || expr_is_volatile(found->value))
@@ -121,8 +113,8 @@ find_required_words(const OpExpr *condition, Relation index, Index table)
 FilterKey *
 filter_key_find(Node *condition, Relation index, Index table)
 {
-	if (IsA(condition, OpExpr))
-		return find_required_words((OpExpr *) condition, index, table);
+	if (IsA(condition, OpExpr) || IsA(condition, ScalarArrayOpExpr))
+		return find_required_words(condition, index, table);
 	for (int column = 0; is_orclause(condition) && column < element_column(index); column++)
 	{
 		FilterKey keys = {column};
@@ -178,11 +170,11 @@ filter_key_evaluate(const FilterKey *keys, PlanState *node)
 		Datum query =
 			ExecEvalExprSwitchContext(linitial(keys->states), node->ps_ExprContext, &isnull);
 
-		return (ScanKeyData){.sk_flags = isnull ? SK_ISNULL : 0,
-							 .sk_attno = (AttrNumber) (keys->column + 1),
-							 .sk_strategy = HNSWC_REQUIRE_STRATEGY,
-							 .sk_argument =
-								 isnull ? 0 : PointerGetDatum(PG_DETOAST_DATUM_COPY(query))};
+		return (ScanKeyData){
+			.sk_flags = (isnull ? SK_ISNULL : 0) | (first->is_array ? SK_SEARCHARRAY : 0),
+			.sk_attno = (AttrNumber) (keys->column + 1),
+			.sk_strategy = HNSWC_REQUIRE_STRATEGY,
+			.sk_argument = isnull ? 0 : PointerGetDatum(PG_DETOAST_DATUM_COPY(query))};
 	}
 	/* the operator of an enum accepts any enum */
 	values = initArrayResult(IsPolymorphicType(type) ? getBaseType(exprType(first->column)) : type,

@@ -17,6 +17,7 @@
 #include "access/visibilitymap.h"
 #include "compat.h"
 #include "executor/executor.h"
+#include "index/column/ordered_key.h"
 #include "library.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
@@ -340,9 +341,18 @@ words_match(VectorScan *so)
 	bool matches = !isnull;
 
 	for (ScanKey key = so->keys; key < so->keys + so->desc->numberOfKeys && matches; key++)
-		if (key_requires_words(key))
-			matches = !(key->sk_flags & SK_ISNULL) &&
-					  DatumGetBool(FunctionCall2(&key->sk_func, words, key->sk_argument));
+	{
+		const Datum *queries = NULL;
+		int n = 0;
+
+		if (!key_requires_words(key))
+			continue;
+		if (!(key->sk_flags & SK_ISNULL))
+			queries = condition_values(key->sk_argument, key->sk_flags & SK_SEARCHARRAY, &n);
+		while (n > 0 && !DatumGetBool(FunctionCall2(&key->sk_func, words, queries[n - 1])))
+			n--;
+		matches = n > 0;
+	}
 	MemoryContextSwitchTo(old);
 	ResetExprContext(context);
 	return matches;

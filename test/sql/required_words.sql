@@ -61,7 +61,9 @@ SET enable_seqscan = off;
 SELECT filter, compare(filter, :'weights') FROM unnest(ARRAY['words @@ q', 'q @@ words',
 	'words @@ q AND words @@ ''!w1''', 'words @@ q AND id % 2 = 0',
 	'words @@ q AND tenant IN (1, 2)', 'words @@ q OR words @@ ''w30''',
-	'words @@ ANY (ARRAY[q, ''w30''])']) filter;
+	'words @@ ANY (ARRAY[q, ''w30'', NULL, ''''])', 'words @@ ANY (ARRAY[q]) AND tenant = 1',
+	'words @@ ANY (CASE WHEN numnode(q) < 4 THEN (ARRAY[q])[1:numnode(q) - 1] END)',
+	'words @@ ALL ((ARRAY[q, ''w3''])[1:numnode(q) - 1])']) filter;
 
 -- The search ends with the last match, and a match without a ranking word comes last.
 SELECT count(*), count(*) FILTER (WHERE score = 0) > 0,

@@ -34,11 +34,11 @@ struct IndexKind;
 /* The strategy number of tsvector @@ tsquery. */
 #define HNSWC_REQUIRE_STRATEGY 8
 
-/* Returns true if a scan key is words @@ query, with a single query. */
+/* Returns true if a scan key is words @@ query, or words @@ ANY (queries). */
 static inline bool
 key_requires_words(const ScanKeyData *key)
 {
-	return key->sk_strategy == HNSWC_REQUIRE_STRATEGY && !(key->sk_flags & SK_SEARCHARRAY);
+	return key->sk_strategy == HNSWC_REQUIRE_STRATEGY;
 }
 
 
