@@ -9,8 +9,8 @@
 #include <limits.h>
 
 #include "am/counters.h"
-#include "catalog/partition.h"
 #include "index/kind.h"
+#include "query/partition.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
@@ -82,11 +82,9 @@ grouped(int64 n)
 static void
 log_hint(Relation index, const ScanCounters *counters, int64 nreturned)
 {
-	Oid oid = RelationGetRelid(index);
-	List *parents = index->rd_rel->relispartition ? get_partition_ancestors(oid) : NIL;
+	Oid oid = partition_root(RelationGetRelid(index));
 	MemoryContext old;
 
-	oid = parents != NIL ? llast_oid(parents) : oid;
 	if (list_member_oid(hinted_indexes, oid))
 		return;
 	old = MemoryContextSwitchTo(TopMemoryContext);

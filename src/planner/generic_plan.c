@@ -67,8 +67,7 @@ is_first_column(Node *expr, void *arg)
 {
 	Node **first = arg;
 
-	while (IsA(expr, RelabelType))
-		expr = (Node *) ((RelabelType *) expr)->arg;
+	expr = expr_without_relabeling(expr);
 	if (*first == NULL && IsA(expr, Var))
 		*first = expr;
 	return equal(expr, *first);

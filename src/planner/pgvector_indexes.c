@@ -11,7 +11,6 @@
 
 #include "access/relation.h"
 #include "am/am.h"
-#include "catalog/partition.h"
 #include "commands/defrem.h"
 #include "index/column/definition.h"
 #include "index/column/element.h"
@@ -22,6 +21,7 @@
 #include "planner/filtered/filtered.h"
 #include "planner/planner.h"
 #include "planner/standard_paths.h"
+#include "query/partition.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
@@ -86,13 +86,11 @@ pgvector_find_replaced(Relation own)
 		Oid index = lfirst_oid(cell);
 		HeapTuple tuple = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(index));
 		const FormData_pg_class *form = tuple != NULL ? (Form_pg_class) GETSTRUCT(tuple) : NULL;
-		List *parents;
 
 		if (form == NULL || !is_pgvector_method(form->relam) ||
 			!replaces(RelationGetRelid(own), index))
 			continue;
-		parents = form->relispartition ? get_partition_ancestors(index) : NIL;
-		return parents != NIL ? llast_oid(parents) : index;
+		return partition_root(index);
 	}
 	return InvalidOid;
 }

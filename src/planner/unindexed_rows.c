@@ -28,12 +28,6 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-static const void *
-without_relabeling(const void *expr)
-{
-	return IsA(expr, RelabelType) ? without_relabeling(((const RelabelType *) expr)->arg) : expr;
-}
-
 /* Returns true if a table's conditions exclude all rows for which an expression is null. */
 static bool
 are_nulls_excluded(const RelOptInfo *rel, const void *expr)
@@ -50,10 +44,10 @@ are_nulls_excluded(const RelOptInfo *rel, const void *expr)
 		const NullTest *given = (const NullTest *) lfirst_node(RestrictInfo, cell)->clause;
 
 		if (IsA(given, NullTest) && given->nulltesttype == IS_NOT_NULL &&
-			equal(without_relabeling(given->arg), without_relabeling(expr)))
+			equal(expr_without_relabeling(given->arg), expr_without_relabeling(expr)))
 			return true;
 	}
-	test->arg = copyObjectImpl(without_relabeling(expr));
+	test->arg = copyObjectImpl(expr_without_relabeling(expr));
 	test->nulltesttype = IS_NOT_NULL;
 	test->location = -1;
 	return predicate_implied_by(list_make1(test), rel->baserestrictinfo, false);

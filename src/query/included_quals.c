@@ -39,14 +39,6 @@ typedef struct Included
 	const AttrNumber *numbers; /* the columns' attnums in the table; points into the relcache */
 } Included;
 
-static Node *
-strip_relabels(Node *node)
-{
-	while (node != NULL && IsA(node, RelabelType))
-		node = (Node *) ((RelabelType *) node)->arg;
-	return node;
-}
-
 /*
  * Finds an index's included columns, for a query in which its table has the range table index
  * relid.
@@ -63,7 +55,7 @@ included_open(Relation index, Index relid)
 static int
 column_of(const Included *included, Node *expr)
 {
-	const Var *var = (const Var *) (expr = strip_relabels(expr));
+	const Var *var = (const Var *) (expr = expr_without_relabeling(expr));
 	bool is_column =
 		expr != NULL && IsA(expr, Var) && var->varno == included->relid && var->varlevelsup == 0;
 

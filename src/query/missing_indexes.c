@@ -11,7 +11,6 @@
 
 #include "access/detoast.h"
 #include "access/transam.h"
-#include "catalog/partition.h"
 #include "catalog/pg_am_d.h"
 #include "catalog/pg_inherits.h"
 #include "commands/defrem.h"
@@ -24,6 +23,7 @@
 #include "query/comparison.h"
 #include "query/expression.h"
 #include "query/missing_indexes.h"
+#include "query/partition.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -65,19 +65,13 @@ struct MissingIndexes
 	StringInfoData hint;
 };
 
-static Node *
-without_relabel(Node *expr)
-{
-	return IsA(expr, RelabelType) ? (Node *) ((RelabelType *) expr)->arg : expr;
-}
-
 /*
  * Returns the SQL of a column, or of -> and ->> on it with constant keys. Otherwise returns NULL.
  */
 static char *
 target_text(Node *expr, Oid table)
 {
-	const OpExpr *step = (const OpExpr *) (expr = without_relabel(expr));
+	const OpExpr *step = (const OpExpr *) (expr = expr_without_relabeling(expr));
 	const Const *key;
 	char *name;
 	char *object;
@@ -212,11 +206,9 @@ find_candidate(MissingIndexes *missing, ScanState *node, const Comparison *compa
 static const char *
 command_for(Relation table)
 {
-	Oid oid = RelationGetRelid(table);
-	List *parents = table->rd_rel->relispartition ? get_partition_ancestors(oid) : NIL;
+	Oid oid = partition_root(RelationGetRelid(table));
 
-	oid = parents != NIL ? llast_oid(parents) : oid;
-	return psprintf("CREATE INDEX %sON %s", parents != NIL ? "" : "CONCURRENTLY ",
+	return psprintf("CREATE INDEX %sON %s", oid != RelationGetRelid(table) ? "" : "CONCURRENTLY ",
 					quote_qualified_identifier(get_namespace_name_or_temp(get_rel_namespace(oid)),
 											   get_rel_name(oid)));
 }
@@ -243,7 +235,7 @@ missing_indexes_open(ScanState *node)
 		if (!(needs_leakproof && contain_leaked_vars(lfirst(cell))) &&
 			comparison_find(lfirst(cell), is_target, table, &comparison))
 		{
-			comparison.column = without_relabel(comparison.column);
+			comparison.column = expr_without_relabeling(comparison.column);
 			condition->candidate = find_candidate(missing, node, &comparison);
 			if (condition->candidate != NULL)
 				condition->may_fail =

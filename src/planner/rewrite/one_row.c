@@ -55,11 +55,8 @@ static bool
 is_column(Node *expr, void *arg)
 {
 	const Column *column = arg;
-	const Var *var = (const Var *) expr;
+	const Var *var = (const Var *) expr_without_relabeling(expr);
 
-	/* Look through casts that do not change the value, such as varchar to text. */
-	while (IsA(var, RelabelType))
-		var = (const Var *) ((const RelabelType *) var)->arg;
 	return IsA(var, Var) && var->varno == column->table && var->varlevelsup == 0 &&
 		   var->varattno == column->number;
 }

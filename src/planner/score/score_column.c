@@ -62,7 +62,7 @@ check_constraints(PlannerInfo *root, const RelOptInfo *rel)
 static bool
 is_column(Node *expr, void *column)
 {
-	return equal(IsA(expr, RelabelType) ? (Node *) ((RelabelType *) expr)->arg : expr, column);
+	return equal(expr_without_relabeling(expr), column);
 }
 
 /*
