@@ -127,6 +127,9 @@ def python_loads_other_spellings():
     for separator in ";\t|":
         frame.rename(columns=str.upper).to_csv("other.csv", sep=separator)
         assert_loaded(load("other.csv"))
+    text = frame.assign(**{"price, net": 1}).to_csv(sep=";")
+    Path("other.csv").write_text("\n" + text, newline="")
+    assert_loaded(load("other.csv"))
     # Python writes the missing content as NaN
     Path("other.jsonl").write_text("\n".join(map(json.dumps, frame.to_dict("records"))))
     assert_loaded(load("other.jsonl"))
@@ -167,7 +170,7 @@ def python_names_the_row_and_the_cause():
                         ('12,"c,1,2', "row 3:", "unexpected end of data"),
                         ("12,c\0,1,2", "row 3:", "NUL"),
                         ("12,c,1,NaN", "line 3,", "NaN not allowed"),
-                        ("12,c,1,", "line 3,", "must be a number"),
+                        ("12,c,1,", "row 3:", "empty or NaN"),
                         ('12,c,"0,5","0,25"', "line 3,", "decimal commas")):
         assert_refused("bad.csv", f"{start}{row}\n13,d,1,2\n", *parts)
     row = '{"id": %d, "content": "a", "embedding": %s}\n'
@@ -194,6 +197,12 @@ def python_names_what_is_wrong_with_a_file():
     assert_refused("bad.csv", "id:content:embedding\n1:a:\n", "delimiter")
     assert_refused("bad.csv", "id,content,ID,embedding\n1,a,2,\n", "duplicate column 'id'")
     assert_refused("bad.csv", "id,content,v1,v2\n1,a,1,2\n", "no column 'embedding'", "prefix")
+    # without quoting, these two quotes would join both rows into one
+    assert_refused("bad.tsv", 'id\tcontent\tembedding\n1\t"open\t[1,2]\n2\t5"\t[3,4]\n', "row 1:",
+                   "quote is not closed")
+    frame = pd.DataFrame({"id": [1], "content": [b"abc"], "embedding": [None]})
+    assert_refused("bad.parquet", frame.to_parquet(), "row 1:", "content has the type bytes")
+    assert_refused("bad.json", frame.assign(content="a").to_json(), "id has the type dict")
 
 
 for test in (printed_arrays_are_read, columns_of_arrays_are_read, damaged_texts_get_hints,
