@@ -32,7 +32,7 @@
 
 #define MAX_INDEXES 3
 #define MAX_PART_LENGTH 300
-/* A B-tree refuses values of more than about 2,700 bytes, so none is named for long values. */
+/* An index refuses values or array elements of about 2,700 bytes, so long values get no hint. */
 #define MAX_VALUE_SIZE 1024
 /* The greatest share of the tested rows that may pass each named index, and all of them. */
 #define MAX_SHARE_OF_EACH 0.75
@@ -151,14 +151,16 @@ index_exists(Relation table, const Comparison *comparison, const char *target)
 
 		if (column != NULL && definition_predicate(index) == NIL && is_target(column, table) &&
 			strcmp(target_text(column, RelationGetRelid(table)), target) == 0 &&
-			op_in_opfamily(comparison->opno,
-						   get_opclass_family(get_index_column_opclass(index, 1))))
+			definition_serves(index, comparison->opno, comparison->collation))
 			return true;
 	}
 	return false;
 }
 
-/* Returns the access method whose default operator class serves a comparison, or InvalidOid. */
+/*
+ * Returns the access method whose default operator class serves a comparison, or InvalidOid. GIN
+ * accepts any jsonpath, but for most of them returns all rows.
+ */
 static Oid
 method_for(const Comparison *comparison)
 {
@@ -167,7 +169,8 @@ method_for(const Comparison *comparison)
 	const TypeCacheEntry *order = lookup_type_cache(type, TYPECACHE_LT_OPR);
 
 	if (comparison->opno >= FirstGenbkiObjectId || comparison->needs_all ||
-		!expr_is_fixed(comparison->value) || !OidIsValid(order->lt_opr) || type_is_rowtype(type) ||
+		exprType(comparison->value) == JSONPATHOID || !expr_is_fixed(comparison->value) ||
+		!OidIsValid(order->lt_opr) || type_is_rowtype(type) ||
 		(OidIsValid(collation) && comparison->collation != collation))
 		return InvalidOid;
 	if ((type == JSONBOID || type_is_array(type)) &&
@@ -181,6 +184,7 @@ static Candidate *
 find_candidate(MissingIndexes *missing, ScanState *node, const Comparison *comparison)
 {
 	Oid method = method_for(comparison);
+	Oid type = exprType(comparison->column);
 	char *target = target_text(comparison->column, RelationGetRelid(node->ss_currentRelation));
 	char *definition = psprintf(IsA(comparison->column, Var) ? "%s(%s)" : "%s((%s))",
 								method == GIN_AM_OID ? "USING gin " : "", target);
@@ -194,7 +198,7 @@ find_candidate(MissingIndexes *missing, ScanState *node, const Comparison *compa
 			return lfirst(cell);
 	candidate = palloc0(sizeof(Candidate));
 	candidate->definition = definition;
-	if (method == BTREE_AM_OID && get_typlen(exprType(comparison->column)) == -1)
+	if (get_typlen(method == BTREE_AM_OID ? type : get_base_element_type(type)) == -1)
 		candidate->value = ExecInitExpr((Expr *) comparison->column, &node->ps);
 	missing->candidates = lappend(missing->candidates, candidate);
 	return candidate;

@@ -15,6 +15,7 @@ CREATE TABLE t AS SELECT i AS id, i % 1500 AS owner, (i % 1500)::varchar(9) AS "
 	jsonb_build_object('user', 'u' || i % 1500, 'it''s \', i % 1500, E'a\nb', i % 1500,
 		'more', jsonb_build_array(jsonb_build_object('n', i % 1500)), 'k' || i % 1500, 1) AS doc,
 	json_build_object('user', 'u' || i % 1500) AS plain, repeat('x', 1100) || i % 1500 AS body,
+	ARRAY[repeat('x', 1100), (i % 1500)::text] AS texts,
 	test_vector(i, 8)::vector(8) AS v
 FROM generate_series(1, 12000) i;
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
@@ -63,7 +64,8 @@ FROM unnest(ARRAY[
 	$$(doc -> 'more' -> 0 ->> 'n')::int = 7$$, 'abs(owner) = 7', 'active AND abs(owner) = 7',
 	'owner === 7', 'owner ->> 1 = 8', '7 = ANY (tags)', 'owner = 7 OR id = 8', 'owner = id + 1',
 	$$"Name" COLLATE "POSIX" < '1'$$, $$doc ->> E'a\nb' = '7'$$, $$doc ->> "Name" = '7'$$,
-	format($$doc ->> %L = '7'$$, repeat('k', 400)), $$body = 'y'$$]) filter;
+	format($$doc ->> %L = '7'$$, repeat('k', 400)), $$body = 'y'$$,
+	$$texts @> '{7}'$$, $$doc @@ '$.more[0].n < 1'$$]) filter;
 -- No hint for a fast search, or for one that rejects few rows for each one that it returns.
 SELECT hint(search('a = 1')), hint(search('owner < 30', k => 200));
 -- No hint for an index that exists, or that the scan could not combine with its own.
@@ -76,6 +78,12 @@ SELECT index, table_rows > 2000 FROM hnswc_last_scan();
 DROP INDEX t_idx, t_expr_idx;
 CREATE INDEX ON t USING ivfflat (active, v vector_l2_ops);
 SELECT hint(search('active AND owner = 7'));
+ROLLBACK;
+-- The keys of another vector index do not serve the filter, nor does another collation.
+BEGIN;
+CREATE INDEX ON t USING ivfflat (owner, v vector_cosine_ops);
+CREATE INDEX ON t ("Name" COLLATE "POSIX");
+SELECT cure(filter) FROM unnest(ARRAY['owner = 7', $$"Name" = '7'$$]) filter;
 ROLLBACK;
 -- The sample evaluates no value that the filter does not.
 SELECT hint(search($$id < 0 AND owner = (SELECT 1 / (count(*) - 1))$$));

@@ -3,10 +3,13 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_index.h"
 #include "index/column/definition.h"
 #include "nodes/makefuncs.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 /* Returns the tree in a column of pg_index, or NULL. */
@@ -42,6 +45,23 @@ definition_first_column(Oid index)
 	if (column != 0)
 		return (Node *) makeVar(1, column, InvalidOid, -1, InvalidOid, 0);
 	return expressions != NIL ? linitial(expressions) : NULL;
+}
+
+bool
+definition_serves(Oid index, Oid opno, Oid collation)
+{
+	HeapTuple tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(index));
+	HeapTuple class = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(index));
+	const oidvector *collations;
+	bool isnull;
+
+	if (tuple == NULL || class == NULL ||
+		((Form_pg_class) GETSTRUCT(class))->relam >= FirstNormalObjectId)
+		return false;
+	collations = (const oidvector *) DatumGetPointer(
+		SysCacheGetAttr(INDEXRELID, tuple, Anum_pg_index_indcollation, &isnull));
+	return (!OidIsValid(collations->values[0]) || collations->values[0] == collation) &&
+		   op_in_opfamily(opno, get_opclass_family(get_index_column_opclass(index, 1)));
 }
 
 List *

@@ -15,6 +15,11 @@
 extern List *definition_expressions(Oid index);
 /* Returns the first column of an index: an expression, or a Var without a type. NULL for none. */
 extern Node *definition_first_column(Oid index);
+/*
+ * Returns true if an index has one of PostgreSQL's own access methods, and if an operator can
+ * compare its first column in a collation.
+ */
+extern bool definition_serves(Oid index, Oid opno, Oid collation);
 /* Returns the conditions of the predicate of a partial index; NIL for other indexes. */
 extern List *definition_predicate(Oid index);
 
