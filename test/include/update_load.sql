@@ -36,7 +36,7 @@ CREATE TABLE stop ();
 -- Returns the number of scans of vector indexes that this connection has not reported yet.
 CREATE FUNCTION vector_scans() RETURNS numeric LANGUAGE sql RETURN (
 	SELECT sum(pg_stat_get_xact_numscans(c.oid)) FROM pg_class c JOIN pg_am a ON a.oid = relam
-	WHERE amname IN (:'graph', :'lists'));
+	WHERE amname IN (:'graph', :'lists', 'inverted'));
 
 -- Inserts a row into each table, and deletes an earlier one. Raises an error unless each index is
 -- used to search for the new row, and finds it.
@@ -66,5 +66,8 @@ BEGIN
 	END LOOP;
 	IF to_regproc('text_step') IS NOT NULL THEN -- see update_load_*.sql
 		PERFORM text_step(id);
+	END IF;
+	IF to_regproc('key_step') IS NOT NULL THEN
+		PERFORM key_step(id);
 	END IF;
 END $$;
