@@ -48,6 +48,8 @@ STANDARD = {
                      "length=21 length>=120 length<30",
     "filter-two-columns": f"search {MINILM} {FILTER_SIDES} {FILTERED} category=1+0.4 "
                           "category=1+0.1",
+    "filter-three-columns": f"search {MINILM} qdrant {ALL_INDEXES} {FILTERED} "
+                            "category=1+dictionary=query+part~0.2 category=query+length<60+0.4",
     "joins": f"joins {FASHION} hnswc pgvector --seconds 0.02",
     "cloud": f"cloud {MINILM} {ALL_INDEXES} --work search --recall 0.95",
     "cloud-work": f"cloud {MINILM} hnswc hnswc,grown hnswc,ivfflat --memory 8",
@@ -56,6 +58,8 @@ STANDARD = {
     "changes": f"changes {E5} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
     "sparse": "sparse passages hnswc,inverted hnswc,gin tantivy --work search counts prefixes "
               "build load inserts",
+    "sparse-required": "sparse passages hnswc,inverted hnswc,gin tantivy hnswc,inverted,keyed "
+                       "--rows 400000 --work required",
     "sparse-million": "sparse passages hnswc,inverted tantivy --rows 1000000",
 }
 
