@@ -40,6 +40,12 @@ typedef struct SearchCost
 	double tests;
 } SearchCost;
 
+static double
+rows_passed(const VectorScan *so)
+{
+	return (double) (so->counters.examined - so->results.ndropped);
+}
+
 /*
  * Returns the cost of a candidate that fails the post-filter. It is higher with a cutoff that is
  * near or with joins, because the candidate is then re-ranked before it is tested.
@@ -53,22 +59,15 @@ cost_of_test(const VectorScan *so)
 }
 
 /*
- * Returns the cost of searching until the LIMIT is met or, if the executor asks for rows beyond it,
- * of finding one more batch of rows. `selectivity` is the fraction of the rows found that pass the
- * filter. The OFFSET is ignored, so that queries that differ only in OFFSET choose the same filter
- * strategy, and return consistent result pages.
+ * Returns the cost of searching until `wanted` rows have passed, or at least one more.
+ * `selectivity` is the fraction of the rows found that pass the filter.
  */
 static SearchCost
-cost_to_search(const VectorScan *so, double selectivity)
+cost_to_find(const VectorScan *so, double wanted, double selectivity)
 {
-	double passed = (double) (so->counters.examined - so->results.ndropped);
-	double wanted = scan_next_step(so, passed, false);
 	double failing;
 
-	if ((so->nodes.is_direct || so->nodes.join != NULL) && so->cutoff == NULL &&
-		passed < so->order.limit)
-		wanted = so->order.limit;
-	wanted = Max(wanted - passed, 1);
+	wanted = Max(wanted - rows_passed(so), 1);
 	failing = wanted / selectivity - wanted;
 	/* the keys may have far fewer rows than the table, which other strategies read */
 	if (so->nkeys > 0)
@@ -78,6 +77,22 @@ cost_to_search(const VectorScan *so, double selectivity)
 		so->search->first_cost(so, wanted, selectivity * scan_inline_selectivity(so)) +
 			wanted * so->search->row_cost,
 		failing * (cost_of_test(so) + so->search->row_cost)};
+}
+
+/*
+ * Returns the cost of searching until the LIMIT is met or, if the executor asks for rows beyond it,
+ * of finding one more batch of rows. The OFFSET is ignored, so that queries that differ only in
+ * OFFSET choose the same filter strategy, and return consistent result pages.
+ */
+static SearchCost
+cost_to_search(const VectorScan *so, double selectivity)
+{
+	bool aims_at_limit = (so->nodes.is_direct || so->nodes.join != NULL) && so->cutoff == NULL &&
+						 rows_passed(so) < so->order.limit;
+
+	return cost_to_find(
+		so, aims_at_limit ? so->order.limit : scan_next_step(so, rows_passed(so), false),
+		selectivity);
 }
 
 /*
@@ -185,7 +200,15 @@ static double
 gain_of_tid_set(const VectorScan *so, double rows, double passing, bool optimistic)
 {
 	const TidSet *present = so->results.tid_set;
-	SearchCost cost = cost_to_search(so, scan_observed_selectivity(so, optimistic));
+	double selectivity = scan_observed_selectivity(so, optimistic);
+	/*
+	 * The first step sees too few rows to forecast a large LIMIT, so count only the second one.
+	 * Otherwise LIMIT 100 takes 1.4 times as long if 5 % of the rows pass (bench/run selectivity).
+	 */
+	SearchCost cost =
+		optimistic && present == NULL && so->counters.rounds == 1
+			? cost_to_find(so, scan_next_step(so, rows_passed(so), false), selectivity)
+			: cost_to_search(so, selectivity);
 	double prefilter = so->methods->cost_of_all(so, rows);
 	double past = cost_so_far(so);
 	double rest = cost.search + cost.tests;
