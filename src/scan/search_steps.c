@@ -154,10 +154,28 @@ scan_observed_selectivity(const VectorScan *so, bool optimistic)
 	return scan_blend(passed, seen, prior, optimistic);
 }
 
+/* Returns true if the search runs instead of reading sources whose sizes a sample has checked. */
+static bool
+sources_are_sampled(const VectorScan *so)
+{
+	ListCell *cell;
+
+	if (so->filter == NULL || so->results.tid_set != NULL)
+		return false;
+	foreach (cell, so->filter->unread)
+		if (!((const TidSource *) lfirst(cell))->is_sampled)
+			return false;
+	return true;
+}
+
 SearchAim
 scan_next_aim(const VectorScan *so, const CandidateSource *source, bool whole_limit)
 {
-	double selectivity = scan_observed_selectivity(so, true);
+	/*
+	 * A first step for too few rows would often find none, and make the scan abandon its search.
+	 * That takes 1.35 times as long if 5 to 7 % of the rows of minilm-384 pass.
+	 */
+	double selectivity = scan_observed_selectivity(so, source->started || !sources_are_sampled(so));
 	double passed = (double) (so->counters.examined - so->results.ndropped);
 	SearchAim aim;
 
