@@ -112,6 +112,7 @@ CREATE POLICY own ON copy USING (tenant = 1);
 SET enable_seqscan = off;
 SET ROLE regress_required;
 SELECT compare('words @@ q', :'weights'), compare('q @@ words', :'weights');
+SELECT compare('words @@ ANY (ARRAY[q, ''w30''])', :'weights');
 TABLE nearest;
 -- under any other policy, none is
 RESET ROLE;
@@ -129,7 +130,9 @@ TABLE nearest;
 SELECT count(DISTINCT jsonb_path_query_array(plan_of(format(form, query, :'weights')),
 	'strict $.** ? (@.type() == "object").keyvalue() ? (@.key like_regex "^(Actual )?Rows").value'))
 FROM unnest(ARRAY['SELECT FROM t WHERE words @@ %L',
-		'SELECT FROM t WHERE words @@ %L ORDER BY words <#> %L LIMIT 10']) form,
+		'SELECT FROM t WHERE words @@ %L ORDER BY words <#> %L LIMIT 10',
+		'SELECT FROM t WHERE words @@ ANY (ARRAY[%L::tsquery]) ORDER BY words <#> %L LIMIT 10'
+		]) form,
 	unnest(ARRAY['first <-> second', 'second <-> first', 'first:A & second',
 		'first:B & second']) query
 GROUP BY form;
