@@ -51,9 +51,11 @@ BEGIN
 	FOREACH form IN ARRAY ARRAY[total, ranked] LOOP
 		EXECUTE format('SELECT count(*) FROM queries WHERE (%s) <> (%s)',
 			format(form, 't', filter, weights), format(form, 'copy', filter, weights)) INTO wrong;
-		result := concat_ws('; ', result, wrong || ' ' || jsonb_path_query_array(
+		-- an OR scans its index twice, but only once in PostgreSQL 18
+		SELECT concat_ws('; ', result, wrong || ' ' || coalesce(jsonb_agg(DISTINCT name), '[]'))
+		INTO result FROM jsonb_path_query(
 			plan_of(format('SELECT (%s) FROM queries LIMIT 1', format(form, 't', filter, weights))),
-			'strict $.**."Index Name"'));
+			'strict $.**."Index Name"') name;
 	END LOOP;
 	RETURN result;
 END $$;
