@@ -165,15 +165,14 @@ code_matches_vector(const Quantizer *quantizer, const CodeComparison *comparison
 	rounding = ROUNDING * length;
 	if (quantizer->family == &exact_family)
 	{
-		/* decoding does not use the inverse length, which precedes the elements */
+		/* only the inverse length, which precedes the elements, depends on the CPU */
 		size_t at = code_head_size(spec) - sizeof(float);
 
 		return (spec->metric != METRIC_COSINE ||
 				factors_agree((const char *) code + at, (const char *) comparison->expected + at,
 							  &(Tolerance){ROUNDING, 0}, 1)) &&
 			   decoding_error(quantizer, comparison, code, 1, scratch) <=
-				   decoding_error(quantizer, comparison, comparison->expected, 1, scratch) +
-					   rounding;
+				   decoding_error(quantizer, comparison, comparison->expected, 1, scratch);
 	}
 	if (!code_can_estimate(length * length) || !code_can_estimate(times * times))
 		return true;

@@ -98,6 +98,18 @@ test_corruption(Case *c, const char *name)
 	CHECK(!is_of(c), "%s: the code of another vector", name);
 }
 
+/* Exact codes decide the order of rows, and are the same on all CPUs. So each bit counts. */
+static void
+test_last_bit(Case *c, const char *name)
+{
+	size_t element = random_bits() % (size_t) c->setup->spec.dims;
+
+	code_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
+	memcpy(c->code, c->expected, c->setup->size);
+	((uint32_t *) c->code)[element + (c->metric == METRIC_COSINE)] ^= 1;
+	CHECK(!is_of(c), "%s: the last bit of element %d", name, (int) element);
+}
+
 static void
 test_case(int dims, Metric metric, int bits, Kind kind)
 {
@@ -123,6 +135,8 @@ test_case(int dims, Metric metric, int bits, Kind kind)
 		test_levels(&c, name);
 		if (bits < CODE_BITS_HALF && dims >= 24)
 			test_corruption(&c, name);
+		if (bits == CODE_BITS_EXACT)
+			test_last_bit(&c, name);
 	}
 	setup_close(&setup);
 	free(c.vector);
