@@ -16,7 +16,7 @@ use Test::More;
 my $formats = "$FindBin::RealBin/../formats";
 my $block_size = 8192;
 # Checksums are the default only since PostgreSQL 18. They are switched off below.
-my $node = hnsw_node('upgrade', '--data-checksums', 'shared_buffers = 16MB');
+my $node = hnsw_node('upgrade', '--data-checksums', '--encoding=UTF8', 'shared_buffers = 16MB');
 plan skip_all => 'the files are for little-endian 64-bit machines and blocks of 8 kB'
 	if $Config{byteorder} ne '12345678'
 	|| $node->safe_psql('postgres', 'SHOW block_size') != $block_size;
