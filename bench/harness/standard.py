@@ -95,6 +95,8 @@ LARGE = {
     **{f"768-changes-{kind}": f"changes {IMAGENET} {side} {WIDE} --delete 0.01 "
                               "--beam-widths default --rounds 5 --seconds 2"
        for kind, side in KINDS.items()},
+    "768-filter-defaults": f"search {IMAGENET} hnswc {WIDE} --beam-widths default --rounds 7 "
+                           "--seconds 1 --filter none time~0.01 time~0.1 tenant=query+time~0.1",
     **large_filters("time", "time~0.001", "time~0.01", "time~0.1"),
     **large_filters("tenant", "tenant=query"),
     "10m-build": f"build {SIFT} hnswc,ivfflat {TEN_MILLION} --rounds 1",
