@@ -83,6 +83,9 @@ PGXS := $(shell $(PG_CONFIG) --pgxs 2>/dev/null)
 ifneq ($(wildcard $(PGXS)),)
 include $(PGXS)
 all: src/alias/vector.o $(VECTOR_LIBRARY)
+# A running server may load a library at any moment, so the complete file is renamed into place.
+INSTALL_SHLIB := replace() { new=$${2%.*}-new; \
+	$(INSTALL_SHLIB) "$$1" "$$new" && mv -f "$$new" "$$2" || { rm -f "$$new"; false; }; }; replace
 # It calls nothing of the C library, but Debian's packages have to be linked with that.
 $(VECTOR_LIBRARY): override LDFLAGS_SL += $(if $(filter linux,$(PORTNAME)),-Xlinker --no-as-needed)
 else
@@ -131,7 +134,7 @@ install-vector: $(VECTOR_FILES) install
 	@# PostgreSQL might choose a path through the scripts of an earlier release
 	@rm -f $$(grep -sl '^-- hnswc ' '$(extension_dir)'/vector--*.sql)
 	$(INSTALL_DATA) $(VECTOR_FILES) '$(extension_dir)/'
-	$(INSTALL_SHLIB) $(VECTOR_LIBRARY) '$(DESTDIR)$(pkglibdir)/'
+	$(INSTALL_SHLIB) $(VECTOR_LIBRARY) '$(DESTDIR)$(pkglibdir)/$(notdir $(VECTOR_LIBRARY))'
 uninstall-vector:
 	@files=$$($(call vector_files,-l)); \
 		[ -z "$$files" ] || { echo rm -f $$files; rm -f $$files; }
@@ -171,7 +174,7 @@ sql/built/hnswc_pgvector.control: hnswc.control
 		s/^comment = .*/comment = 'indexes of hnswc for the types of pgvector'/" $< \
 		>$@.tmp && mv $@.tmp $@
 install-beside: all installdirs
-	$(INSTALL_SHLIB) $(BESIDE_LIBRARY) '$(DESTDIR)$(pkglibdir)/'
+	$(INSTALL_SHLIB) $(BESIDE_LIBRARY) '$(DESTDIR)$(pkglibdir)/$(BESIDE_LIBRARY)'
 	$(INSTALL_DATA) $(BESIDE_FILES) '$(extension_dir)/'
 
 # The migration scripts. uninstall also removes files of other versions.

@@ -1,5 +1,5 @@
 # CREATE EXTENSION: under both names, only by superusers, and in a schema where other users
-# have created objects. Also that make install leaves no bitcode.
+# have created objects. Also that make install leaves no bitcode, and no incomplete library.
 use strict;
 use warnings;
 use File::Path qw(make_path);
@@ -94,13 +94,25 @@ if ($has_alias)
 }
 $node->stop;
 
+my $pg_config = $ENV{PG_CONFIG} // 'pg_config';
+my $there = PostgreSQL::Test::Utils::tempdir();
+my $libraries = $there . (run_command([ $pg_config, '--pkglibdir' ]))[0];
+my @make = ('make', '-C', "$FindBin::RealBin/../..", "PG_CONFIG=$pg_config", "DESTDIR=$there");
+
+# A running server must find a whole library at each moment. Here the copying stops at 100 kB or so.
+my @checksums = ('find', $libraries, qw(-maxdepth 1 -type f -exec cksum {} +));
+command_ok([ @make, 'install' ], 'make install');
+my $installed = [ sort split /\n/, (run_command(\@checksums))[0] ];
+is(scalar @$installed, 2, 'it installs two libraries');
+command_fails(
+	[ 'sh', '-c', 'ulimit -f 200; exec "$@" >/dev/null 2>&1', 'sh', @make, '-k', 'install' ],
+	'make install runs out of space');
+is_deeply([ sort split /\n/, (run_command(\@checksums))[0] ], $installed, 'and keeps them');
+
 # If the JIT compiler inlines our bitcode, the session ends, because the library hides its symbols.
 foreach my $target (qw(install uninstall))
 {
-	my $pg_config = $ENV{PG_CONFIG} // 'pg_config';
-	my $there = PostgreSQL::Test::Utils::tempdir();
-	my $bitcode = $there . (run_command([ $pg_config, '--pkglibdir' ]))[0] . '/bitcode';
-	my @make = ('make', '-C', "$FindBin::RealBin/../..", "PG_CONFIG=$pg_config", "DESTDIR=$there");
+	my $bitcode = "$libraries/bitcode";
 	make_path("$bitcode/hnswc/src");
 	append_to_file("$bitcode/$_.bc", '') foreach qw(hnswc/src/hnswc hnswc.index other.index);
 	command_ok([ @make, $target ], "make $target");
