@@ -560,7 +560,8 @@ static void
 improve_tid_set(VectorScan *so)
 {
 	read_sources(so);
-	if (so->nodes.join != NULL)
+	/* if the table is read instead, the joins get no budget for a step of the search */
+	if (so->nodes.join != NULL && !testing_all_pays(so))
 	{
 		SearchCost step = cost_to_search(so, scan_observed_selectivity(so, true));
 

@@ -181,7 +181,7 @@ my %cases = (
 	'too many keys to hash' =>
 		[ 0, 500000, "JOIN (SELECT generate_series(1, 200000) id) s USING (id) ${nearest}0" ],
 	'a unique key that few rows have' => [ 0, 20000, "JOIN archived a ON a.id = doc $nearest" ],
-	'a rare condition' => [ 4, 38000, "$join WHERE owner = \$2 AND c.id % 400 = 1 $nearest" ],
+	'a rare condition' => [ 4, 35000, "$join WHERE owner = \$2 AND c.id % 400 = 1 $nearest" ],
 	'an outer join' => [ 5, 10000, "LEFT JOIN notes ON about = doc $readable" ],
 	'long lookups' => [ 5, 10000, "JOIN notes ON about = c.id / 10 AND n < 3 $readable" ],
 	'a score' => [ 4, 25000, $forms{score} =~ s/WHERE/WHERE doc BETWEEN \$2 AND \$2 + 9999 AND/r ]);
