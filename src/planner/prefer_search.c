@@ -185,7 +185,7 @@ sort_ties(PlannerInfo *root, Path *search, RelOptInfo *output)
 	if (!pathkeys_count_contained_in(root->sort_pathkeys, path->pathkeys, &nsorted))
 		path = (Path *) create_incremental_sort_path(root, output, path, root->sort_pathkeys,
 													 nsorted, root->limit_tuples);
-	return (Path *) create_projection_path(root, output, path,
+	return (Path *) create_projection_path(root, path->parent, path,
 										   root->upper_targets[UPPERREL_ORDERED]);
 }
 

@@ -324,5 +324,16 @@ SELECT replace(replace(line, 'unnamed_subquery_1', '"*SELECT* 2"'),
 SELECT id FROM (SELECT id, v FROM item WHERE kind < 50 UNION ALL SELECT id, v
 	FROM item WHERE kind < 40) both_kinds
 	ORDER BY v <-> target() LIMIT 2;
-DROP TABLE item, target, part, kind, twin;
+
+-- The planner drops a search that seems slow, and hnswc restores it. No ties need sorting.
+CREATE TABLE grid (id int, v vector(2) NOT NULL) PARTITION BY HASH (id);
+CREATE TABLE grid_0 PARTITION OF grid FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+CREATE TABLE grid_1 PARTITION OF grid FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+INSERT INTO grid SELECT i, ARRAY[i, 0] FROM generate_series(1, 500) i;
+CREATE INDEX ON grid USING hnsw (v vector_l2_ops);
+ANALYZE grid;
+SET hnsw.ef_search = 1000;
+SELECT id FROM grid WHERE abs(v <-> '[0,0]') < 9 ORDER BY v <-> '[0,0]' LIMIT 40 OFFSET 6;
+SELECT index::text LIKE 'grid%' AS searched FROM hnswc_last_scan();
+DROP TABLE item, target, part, kind, twin, grid;
 DROP FUNCTION target(), target_bits(), by_index, answers, test_vector;
