@@ -61,7 +61,7 @@ is(missed('postgres', 10), 0, 'after VACUUM, with large topics and ef_search = 1
 
 # With many more versions, only these lead to a row. Each run has a new copy of the database, and is
 # canceled a little later than the one before, so the runs end in all phases.
-create(32, 41, 40, 100);
+create(32, 41, 120, 100);
 
 # Vacuums a new copy of the database. Returns the milliseconds that it took, or 0 after the timeout.
 sub vacuum_copy
@@ -90,7 +90,7 @@ until (vacuum_copy($step * ($canceled + 1)))
 	$canceled++;
 }
 cmp_ok($canceled, '>=', 4, "$canceled runs were canceled");
-cmp_ok($during, '<=', 2, "a canceled VACUUM hides $during of 40 rows");
+cmp_ok($during, '<=', 1, "a canceled VACUUM hides $during of 120 rows");
 cmp_ok($after, '<=', 1, "$after stay hidden after the next one");
 
 done_testing();

@@ -635,14 +635,19 @@ typedef struct GraphRepair
 
 /* Allocates a GraphRepair in the current memory context. */
 extern GraphRepair *graph_repair_create(GraphStore *store, const struct DeadNodes *removed);
-/* Returns true if most of a list of n neighbors are removed. */
-extern bool graph_keeps_few(const GraphRepair *repair, const NodeId *list, int n);
+/* Returns true if most of a list of n neighbors are removed, or several nearest ones. */
+extern bool graph_is_among_dead(const GraphRepair *repair, const NodeId *list, int n);
 /*
  * Returns true if a live element is enclosed: it lies within a cluster of removed elements, such as
  * its earlier versions. Live nodes link to the cluster, but their repairs would not find it. Then
  * `probe` holds its vector.
  */
 extern bool graph_is_enclosed(GraphRepair *repair, GraphProbe *probe, NodeId node);
+/*
+ * Makes the live neighbors of an enclosed element link to it instead of to its cluster. A full list
+ * would reject it as a further link, because the cluster's node prunes it. Overwrites `probe`.
+ */
+extern void graph_redirect_links(GraphRepair *repair, GraphProbe *probe, NodeId node);
 /*
  * Replaces a node's links to removed nodes by some of their neighbors. Returns true if the list was
  * changed. Then repair->needs_search is set if searches may miss the node: the caller should call

@@ -146,14 +146,26 @@ repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, 
 	return nlinked > 0;
 }
 
+/* Returns the number of removed nodes at the start of a list, where the nearest ones are. */
+static int
+count_nearest_lost(const GraphRepair *repair, const NodeId *list, int n)
+{
+	int nlost = 0;
+
+	while (nlost < n && node_set_has(&repair->removed->dead, list[nlost]))
+		nlost++;
+	return nlost;
+}
+
 bool
-graph_keeps_few(const GraphRepair *repair, const NodeId *list, int n)
+graph_is_among_dead(const GraphRepair *repair, const NodeId *list, int n)
 {
 	int nkept = 0;
 
 	for (int i = 0; i < n; i++)
 		nkept += !node_set_has(&repair->removed->dead, list[i]);
-	return nkept <= (repair->store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT) * n;
+	return nkept <= (repair->store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT) * n ||
+		   count_nearest_lost(repair, list, n) >= NEAREST_LOST;
 }
 
 /*
@@ -190,13 +202,11 @@ static bool
 repair_needs_search(const GraphRepair *repair, GraphProbe *probe, NodeId node, int layer,
 					const NodeId *list, int n)
 {
-	int nlost = 0;
+	int nlost = count_nearest_lost(repair, list, n);
 	float own;
 
-	while (nlost < n && node_set_has(&repair->removed->dead, list[nlost]))
-		nlost++;
 	if (repair->nnodes < GRAPH_CAPACITY(repair->store->m, layer) / 2 ||
-		graph_keeps_few(repair, list, n) || nlost >= NEAREST_LOST)
+		graph_is_among_dead(repair, list, n))
 		return true;
 	/* more than a few neighbors are kept, so list[nlost] exists */
 	return nlost >= VERSIONS_LOST && probe_own(probe, node, layer, &own) &&
@@ -214,7 +224,7 @@ graph_is_enclosed(GraphRepair *repair, GraphProbe *probe, NodeId node)
 	float own;
 	float far;
 
-	if (!graph_keeps_few(repair, list, n) || !repair_collect(repair, node, 0, list, n) ||
+	if (!graph_is_among_dead(repair, list, n) || !repair_collect(repair, node, 0, list, n) ||
 		!probe_own(probe, node, 0, &own))
 		return false;
 	if (repair->nnodes < store->m)
@@ -228,6 +238,40 @@ graph_is_enclosed(GraphRepair *repair, GraphProbe *probe, NodeId node)
 		nnear += ENCLOSED_FACTOR * distance_beyond(probe, repair->dead[at], 0, own) < far;
 	}
 	return nnear >= ENCLOSING_SAMPLE - 1;
+}
+
+void
+graph_redirect_links(GraphRepair *repair, GraphProbe *probe, NodeId node)
+{
+	GraphStore *store = repair->store;
+	NodeId neighbors[GRAPH_MAX_LINKS];
+	int nneighbors = store->neighbors(store, node, 0, GENERATION_ANY, neighbors);
+	float own;
+
+	if (!probe_own(probe, node, 0, &own))
+		return;
+	for (int i = 0; i < nneighbors; i++)
+	{
+		NodeId from = neighbors[i];
+		NodeId old[GRAPH_MAX_LINKS];
+		NodeId wanted[GRAPH_MAX_LINKS];
+		float near;
+		int n;
+
+		if (from == node || node_set_has(&repair->removed->dead, from))
+			continue;
+		n = store->neighbors(store, from, 0, GENERATION_ANY, old);
+		near = distance_beyond(probe, from, 0, own) / ENCLOSED_FACTOR;
+		memcpy(wanted, old, n * sizeof(NodeId));
+		for (int at = 0; at < n && !graph_has_link(wanted, n, node); at++)
+			if (node_set_has(&repair->removed->dead, old[at]) &&
+				distance_beyond(probe, old[at], 0, own) < near)
+			{
+				wanted[at] = node;
+				/* if an insert has changed the list, the other neighbors have to do */
+				(void) store->relink(store, from, 0, old, n, wanted, n);
+			}
+	}
 }
 
 bool

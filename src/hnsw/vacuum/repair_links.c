@@ -291,7 +291,7 @@ find_near_dead(Repairer *repairer, NodeSet *found)
 			continue;
 		VACUUM_DELAY_POINT();
 		n = dead_nodes_links(&vacuum->marked, &vacuum->pages->store, node, 0, links);
-		if (!graph_keeps_few(repairer->repair, links, n))
+		if (!graph_is_among_dead(repairer->repair, links, n))
 			continue;
 		ndead++;
 		for (int i = 0; i < n; i++)
@@ -325,6 +325,7 @@ connect_enclosed(Repairer *repairer)
 		budget += own_visits;
 		insert->options.visit_limit = Max(budget - insert->search->nvisited, own_visits);
 		graph_reconnect(insert, repairer->probe, node, 0);
+		graph_redirect_links(repairer->repair, repairer->probe, node);
 	}
 	insert->options.visit_limit = 0;
 	pfree(near_dead.words);
