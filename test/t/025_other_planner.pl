@@ -201,7 +201,7 @@ foreach my $turn (0 .. $#orders)
 {
 	my $order = $orders[$turn];
 	my @chosen = @tests[ grep { $_ % @orders == $turn || scaled(1) > 1 } 0 .. $#tests ];
-	local $ENV{PGOPTIONS} = $order;
+	local $ENV{PGOPTIONS} = "$order -c hnswc.seed=0";    # as for their expected output
 	ok( run_log(
 			[
 				$ENV{PG_REGRESS}, '--bindir=',
