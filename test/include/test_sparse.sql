@@ -31,8 +31,9 @@ BEGIN
 	SET enable_indexscan = on; SET enable_seqscan = off; SET enable_sort = off;
 	EXECUTE 'EXPLAIN (FORMAT json) ' || statement INTO plan;
 	EXECUTE statement INTO found;
+	-- REINDEX CONCURRENTLY may have renamed the index since the transaction's snapshot.
 	IF NOT EXISTS (SELECT FROM pg_class c JOIN pg_am a ON a.oid = relam
-		WHERE amname = 'inverted' AND strpos(plan, format('"%s"', relname)) > 0)
+		WHERE amname = 'inverted' AND plan ~ format('"%s(_ccold)?"', relname))
 	THEN
 		RETURN 'no inverted index';
 	END IF;
