@@ -12,6 +12,7 @@ from .warm_up import warm_up
 
 WARM_UP = .2  # time before each measurement that refills the CPU's caches, relative to its time
 LARGE_SET = 10_000_000  # rows from which a set may not fit into memory
+DRAWN_QUERIES = 200_000  # for warming up. The real ones read too little to fill gigabytes of cache
 
 
 @dataclass
@@ -87,23 +88,24 @@ def find_curve(side, condition, exact, args):
 
 
 def warm_up_side(side, points, unused):
-    """Runs a side's points in turn until its reads are steady, with at most half of its `unused`
-    queries. Returns its row of the table `warm_up`."""
+    """Runs a side's points in turn until its reads are steady, with the last of its `unused`
+    queries. It leaves half of the real ones. Returns its row of the table `warm_up`."""
     turns = itertools.cycle(points)
+    most = len(unused[side]) - min(len(unused[side]), vectors.CHUNK) // 2
 
     def run_queries(count):
         before, _ = side.server.disk_reads()
-        for query in unused[side][:count]:
+        for query in unused[side][-count:]:
             point = next(turns)
             point.worker.position = query
             point.worker.latencies(point.value, 1)
-        unused[side] = unused[side][count:]
+        unused[side] = unused[side][:-count]
         return side.server.disk_reads()[0] - before
 
     say(f"{side.label}: warming up")
     # All of the memory counts as free: what fill_page_cache() has read is not what searches need.
     return {"side": side.label,
-            **warm_up(side.label, run_queries, len(unused[side]) // 2, side.memory_limit)}
+            **warm_up(side.label, run_queries, most, side.memory_limit)}
 
 
 def time_point(point, seconds, unused):
@@ -169,16 +171,19 @@ def compare(sides, exact_by_filter, args, unused=None):
             **({"warm_up": warmed} if warmed else {})}
 
 
-def load_further_queries(data, sides):
+def load_further_queries(data, sides, drawn=0):
     """Loads more queries and fills the page cache, if the rows may not fit in memory. Returns the
-    range of these queries for each side, so that none has to be repeated."""
+    range of these queries for each side, so that none has to be repeated. The last `drawn` ones
+    are synthetic."""
     unused = {}
     if data.rows >= LARGE_SET or any(side.memory_limit for side in sides):
         further = data.further_queries()
+        ids = range(further.ids[0], further.ids[-1] + 1 + drawn)
         for side in filter(lambda side: isinstance(side, Postgres), sides):
-            side.db.load("queries", [data.queries, further])
+            side.db.load("queries",
+                         [data.queries, further, *data.drawn_queries(ids[len(further.ids):])])
             side.db.fill_page_cache(side.memory_limit or MEMORY // len(sides))
-            unused[side] = range(further.ids[0], further.ids[-1] + 1)
+            unused[side] = ids
     return unused
 
 
@@ -188,7 +193,9 @@ def measure(data, sides, args):
     for side in sides:
         side.open(data, vectors.filter_columns(conditions))
         side.prepare_searches()
-    tables = compare(sides, exact, args, load_further_queries(data, sides))
+    is_large = data.synthetic and data.rows >= LARGE_SET
+    drawn = DRAWN_QUERIES if is_large and any(side.memory_limit for side in sides) else 0
+    tables = compare(sides, exact, args, load_further_queries(data, sides, drawn))
     tables["disk"] = [{"side": side.label, "memory_mb": side.memory_limit / MB,
                        "index_mb": side.db.index_bytes() / MB,
                        "disk_latency_us": 1e6 * side.server.disk_latency()}

@@ -180,6 +180,13 @@ class DataSet:
         chosen = np.random.default_rng(1).permutation(len(self.base))[:CHUNK]
         return self.real_rows(chosen, len(self.queries.ids))
 
+    def drawn_queries(self, ids: range) -> Iterable[Rows]:
+        """Yields synthetic queries with these ids. None of them is a row of a synthetic set."""
+        for first in ids[::CHUNK]:
+            model = mixture.Mixture(self.base, self.source_key)
+            drawn = model.draw(min(CHUNK, ids.stop - first), seed=(first, 1))
+            yield self.completed(numbered(drawn, first))
+
     def chunks(self, title, start=0):
         """Yields the Rows from number `start` on, a few at a time."""
         model = mixture.Mixture(self.base, self.source_key) if self.synthetic else None
