@@ -12,6 +12,7 @@ SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95 0.99 --filter"
 KEY_ROWS = f"{SHORT} --queries 200 --recall 0.99 --filter"
 ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"
+PREVIOUS = "hnswc@e4617524,label=1.3.0"
 FILTER_SIDES = f"qdrant {ALL_INDEXES} hnswc,ivfflat,keyed"
 
 
@@ -20,28 +21,28 @@ def defaults(name, options=""):
             "--beam-widths default")
 
 
-def builds_and_searches(name):
+def builds_and_searches(name, more_searched=""):
     sides = f"{ALL_INDEXES} pgvector,halfvec hnswlib symphonyqg"
     return {f"build-{name}": f"build {name} {sides} --rounds 1",
-            f"search-{name}": f"search {name} {sides} --distance {SHORT} --recall 0.9 0.99 0.999",
+            f"search-{name}": f"search {name} {sides} {more_searched} --distance {SHORT} "
+                              "--recall 0.9 0.95 0.99 0.999",
             f"defaults-{name}": defaults(name)}
 
 
 STANDARD = {
-    **builds_and_searches(MINILM),
+    **builds_and_searches(MINILM, "faiss qdrant"),
     f"defaults-{MINILM}-questions": defaults(MINILM, "--query-kind questions"),
     **builds_and_searches(E5),
     **builds_and_searches(MPNET),
     **{f"defaults-{name}-short": defaults(name, "--query-kind short")
        for name in (MINILM, E5, MPNET)},
     **builds_and_searches(FASHION),
-    "faiss": f"search {MINILM} faiss hnswc hnswc,ivfflat {SHORT} --queries 500",
     **{f"situations-{name}": f"situations {name} {ALL_INDEXES} --recall 0.98 --only pinned text "
                              "128MB limit-100"
        for name in (E5, MPNET)},
     # A run has only the columns that its filters need: Qdrant loses speed and recall with each
     # further payload index, and `keyed` makes all of them keys of one index.
-    "filter-fractions": f"search {MINILM} {FILTER_SIDES} hnswc,ivfflat,included {FILTERED} none "
+    "filter-fractions": f"search {MINILM} {FILTER_SIDES} hnswc,ivfflat,included {FILTERED} "
                         "0.5 0.2 0.1 0.01 0.001",
     "filter-dictionary": f"search {MINILM} {FILTER_SIDES} hnswc,keyed {FILTERED} "
                          "dictionary=query dictionary<>query dictionary=1",
@@ -65,6 +66,11 @@ STANDARD = {
     "sparse-required": "sparse passages hnswc,inverted hnswc,gin tantivy hnswc,inverted,keyed "
                        "--rows 400000 --work required",
     "sparse-million": "sparse passages hnswc,inverted tantivy --rows 1000000",
+    # for the changelog
+    "previous-build": f"build {MINILM} {PREVIOUS} hnswc --rounds 3",
+    "previous-search": f"search {MINILM} {PREVIOUS} hnswc {SHORT} --queries 500 --recall 0.99 "
+                       "--filter none 0.01 length=query dictionary=1 category=1+0.1",
+    "previous-joins": f"joins {FASHION} {PREVIOUS} hnswc --seconds 0.02",
 }
 
 TEN_MILLION = "--synthetic 10000000 --queries 500"
@@ -96,7 +102,7 @@ LARGE = {
                               "--beam-widths default --rounds 5 --seconds 2"
        for kind, side in KINDS.items()},
     "768-filter-defaults": f"search {IMAGENET} hnswc {WIDE} --beam-widths default --rounds 7 "
-                           "--seconds 1 --filter none time~0.01 time~0.1 tenant=query+time~0.1",
+                           "--seconds 1 --filter time~0.01 time~0.1 tenant=query+time~0.1",
     **large_filters("time", "time~0.001", "time~0.01", "time~0.1"),
     **large_filters("tenant", "tenant=query"),
     "10m-build": f"build {SIFT} hnswc,ivfflat {TEN_MILLION} --rounds 1",
