@@ -96,13 +96,14 @@ LARGE = {
     # one kind at a time, so that the disk needs room for only one copy or set of temporary files
     **{f"768-build-{kind}": f"build {IMAGENET} {side} {WIDE} --rounds 1"
        for kind, side in KINDS.items()},
-    **{f"768-{name}": f"search {IMAGENET} hnswc hnswc,ivfflat {WIDE} {aim} --rounds 9 --seconds 2"
-       for name, aim in (("search", "--recall 0.95"), ("defaults", "--beam-widths default"))},
+    "768-search": f"search {IMAGENET} hnswc hnswc,ivfflat {WIDE} --recall 0.95 --rounds 7 "
+                  "--seconds 1 --beam-widths 160 240 320 480 640 default",
     **{f"768-changes-{kind}": f"changes {IMAGENET} {side} {WIDE} --delete 0.01 "
                               "--beam-widths default --rounds 5 --seconds 2"
        for kind, side in KINDS.items()},
     "768-filter-defaults": f"search {IMAGENET} hnswc {WIDE} --beam-widths default --rounds 7 "
-                           "--seconds 1 --filter time~0.01 time~0.1 tenant=query+time~0.1",
+                           "--seconds 1 --filter time~0.01 time~0.03 time~0.1 "
+                           "tenant=query+time~0.1",
     **large_filters("time", "time~0.001", "time~0.01", "time~0.1"),
     **large_filters("tenant", "tenant=query"),
     "10m-build": f"build {SIFT} hnswc,ivfflat {TEN_MILLION} --rounds 1",
