@@ -66,17 +66,19 @@ static SearchCost
 cost_to_find(const VectorScan *so, double wanted, double selectivity)
 {
 	double failing;
+	double search;
 
 	wanted = Max(wanted - rows_passed(so), 1);
 	failing = wanted / selectivity - wanted;
 	/* the keys may have far fewer rows than the table, which other strategies read */
 	if (so->nkeys > 0)
 		failing = Min(failing, Max(so->nrows - (double) so->counters.examined, 0));
-	return (SearchCost){
-		wanted,
-		so->search->first_cost(so, wanted, selectivity * scan_inline_selectivity(so)) +
-			wanted * so->search->row_cost,
-		failing * (cost_of_test(so) + so->search->row_cost)};
+	/* if the search of a graph has ended, as at its memory limit, a full index scan replaces it */
+	search = so->search->ended && !so->search->finds_all
+				 ? so->methods->cost_of_all(so, so->nrows)
+				 : so->search->first_cost(so, wanted, selectivity * scan_inline_selectivity(so));
+	return (SearchCost){wanted, search + wanted * so->search->row_cost,
+						failing * (cost_of_test(so) + so->search->row_cost)};
 }
 
 /*

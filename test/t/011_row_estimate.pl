@@ -141,6 +141,13 @@ is(sql(q{SELECT max(beam_width) FROM hnswc_recall('graph', sample => 5)}),
 is(sql(q{BEGIN; SELECT max(beam_width) FROM hnswc_calibrate('graph', sample => 20)}),
 	2500, 'a calibration goes beyond it');
 
+# With 10 million rows and a narrower search, some filters cost more than 0.01 of recall.
+claim_rows(1e7, 'graph');
+my $filtered = sql(q{SET hnswc.adaptive_search = off;
+	SELECT FROM t WHERE random() < 2 ORDER BY v <-> array_fill(0.4, '{24}')::vector LIMIT 1;
+	SELECT details['ef'] FROM hnswc_last_scan()}) =~ s/^\n//r;
+cmp_ok($filtered, '>=', 970, "a filter that a third of the rows may pass: ef_search $filtered");
+
 claim_rows(2**40, 'graph');
 my $largest = search('beam_width', 10);
 is(search('beam_width', 10, "SET hnsw.ef_search = $largest"),

@@ -145,4 +145,26 @@ foreach my $kind (sort keys %distances)
 		like($common, qr/Bitmap Rows: 0\b/, "$kind$threshold: a common word's bitmap is not read");
 	}
 }
+
+# A search that reaches its memory limit cannot go on. Reading the btree was too costly before, but
+# is cheaper than a full index scan.
+$node->safe_psql(
+	'postgres', q{
+	CREATE FUNCTION uniform(i int) RETURNS vector LANGUAGE sql IMMUTABLE
+		RETURN ARRAY(SELECT hashint4(i * 64 + j) / 2 ^ 31 FROM generate_series(1, 32) j)
+			|| array_fill(0::float8, '{224}');
+	CREATE UNLOGGED TABLE large AS SELECT i * 7919 % 80000 AS n, uniform(i)::vector(256) AS v
+		FROM generate_series(1, 80000) i;
+	CREATE INDEX ON large USING hnsw (v vector_l2_ops);
+	CREATE INDEX ON large (n);
+	ANALYZE large});
+my $strategies = $node->safe_psql(
+	'postgres',
+	q{LOAD 'hnswc'; SET work_mem = '64kB'; SET hnsw.ef_search = 60;} . join '',
+	map {
+		"SELECT FROM large WHERE n < 6400 ORDER BY v <-> uniform(-$_) LIMIT 10;
+		SELECT strategy FROM hnswc_last_scan();"
+	} 1 .. 20);
+like($strategies, qr/graph, bitmap/, 'a pre-filter follows a search at its memory limit');
+unlike($strategies, qr/full index scan/, 'a full index scan does not');
 done_testing();

@@ -19,9 +19,9 @@
 /*
  * If 1 / r of the rows pass a filter, the part by which the base ef_search has grown with the
  * rows is multiplied by r to this power. Without that, a filter lowered the recall of a million
- * rows by up to 0.04.
+ * rows by up to 0.04. With 0.4, it lowers that of 10 million rows by up to 0.013, not 0.006.
  */
-#define GROWN_EXPONENT 0.4
+#define GROWN_EXPONENT 0.45
 
 /*
  * The base ef_search is meant for EXPECTED_LIMIT rows. For r times as many, it is multiplied by
