@@ -5,8 +5,8 @@
  *
  * PARAMETERS is an SQL query. Each of its rows has the parameters for one execution of STATEMENT.
  * The program prints the process id of its backend, and then runs the commands that
- * harness/worker.py describes. The VALUE of a command is assigned to SETTING, unless it is
- * "default". The first column of STATEMENT is an integer, if it has one. The statement is either
+ * harness/worker.py describes. The VALUE of a command is assigned to SETTING; "default" resets
+ * it. The first column of STATEMENT is an integer, if it has one. The statement is either
  * prepared and has binary parameters, or is sent each time, with its parameters as text.
  *
  * pgbench cannot send binary parameters, and Python takes about as long as a fast search.
@@ -64,7 +64,9 @@ prepare(PGconn *conn, const PGresult *parameters, const char *statement, const c
 	const char *assignment[] = {setting, value};
 	Oid types[MAX_PARAMETERS];
 
-	if (strcmp(value, "default") != 0)
+	if (strcmp(value, "default") == 0)
+		PQclear(checked(conn, PQexec(conn, "RESET ALL")));
+	else
 		PQclear(checked(conn, PQexecParams(conn, "SELECT set_config($1, $2, false)", 2, NULL,
 										   assignment, NULL, NULL, 0)));
 	for (int i = 0; i < PQnfields(parameters); i++)
