@@ -180,20 +180,22 @@ class DataSet:
         chosen = np.random.default_rng(1).permutation(len(self.base))[:CHUNK]
         return self.real_rows(chosen, len(self.queries.ids))
 
+    @functools.cached_property
+    def model(self) -> mixture.Mixture:
+        return mixture.Mixture(self.base, self.source_key)
+
     def drawn_queries(self, ids: range) -> Iterable[Rows]:
         """Yields synthetic queries with these ids. None of them is a row of a synthetic set."""
         for first in ids[::CHUNK]:
-            model = mixture.Mixture(self.base, self.source_key)
-            drawn = model.draw(min(CHUNK, ids.stop - first), seed=(first, 1))
+            drawn = self.model.draw(min(CHUNK, ids.stop - first), seed=(first, 1))
             yield self.completed(numbered(drawn, first))
 
     def chunks(self, title, start=0):
         """Yields the Rows from number `start` on, a few at a time."""
-        model = mixture.Mixture(self.base, self.source_key) if self.synthetic else None
         for chunk in progress(range(start - start % CHUNK, self.rows, CHUNK), title):
             first, end = max(chunk, start), min(chunk + CHUNK, self.rows)
-            if model:
-                drawn = model.draw(CHUNK, seed=chunk)[first - chunk:end - chunk]
+            if self.synthetic:
+                drawn = self.model.draw(CHUNK, seed=chunk)[first - chunk:end - chunk]
                 yield self.completed(numbered(drawn, first))
             else:
                 yield self.real_rows(slice(first, end), first)
