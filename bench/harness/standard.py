@@ -79,17 +79,16 @@ HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --synthetic 100000000 --queries 500 --
 WIDE = (f"--dimensions 768 --type halfvec {TEN_MILLION} "
         "--all memory=8GB,maintenance_work_mem=2GB,max_wal_size=1GB")
 KINDS = {"hnsw": "hnswc", "ivfflat": "hnswc,ivfflat"}
-KEYED_KINDS = {"hnsw": "hnswc", "ivfflat": "hnswc,ivfflat,keyed"}
+KEYED = "hnswc,ivfflat,keyed"
 
 
 def large_filters(column: str, *filters: str) -> dict[str, str]:
-    """Compares a key column of ivfflat with a B-tree beside hnsw. The inserts reuse the indexes."""
-    sides = " ".join(KEYED_KINDS.values())
-    return {f"768-{column}-search": f"search {IMAGENET} {sides} {WIDE} --recall 0.95 "
-                                    f"--rounds 7 --seconds 0.5 --filter {' '.join(filters)}",
-            **{f"768-{column}-changes-{kind}": f"changes {IMAGENET} {side} {WIDE} --delete 0 "
-                                               f"--rounds 5 --filter {filters[0]}"
-               for kind, side in KEYED_KINDS.items()}}
+    """Compares key columns of ivfflat with B-trees beside hnsw. The inserts reuse the keyed index,
+    so the first filter tests all columns."""
+    return {f"768-{column}-search": f"search {IMAGENET} hnswc {KEYED} {WIDE} --beam-widths default "
+                                    f"--rounds 7 --seconds 1 --filter {' '.join(filters)}",
+            f"768-{column}-changes": f"changes {IMAGENET} {KEYED} {WIDE} --delete 0 --rounds 5 "
+                                     f"--filter {filters[0]}"}
 
 
 LARGE = {
@@ -101,11 +100,8 @@ LARGE = {
     **{f"768-changes-{kind}": f"changes {IMAGENET} {side} {WIDE} --delete 0.01 "
                               "--beam-widths default --rounds 5 --seconds 2"
        for kind, side in KINDS.items()},
-    "768-filter-defaults": f"search {IMAGENET} hnswc {WIDE} --beam-widths default --rounds 7 "
-                           "--seconds 1 --filter time~0.01 time~0.03 time~0.1 "
-                           "tenant=query+time~0.1",
-    **large_filters("time", "time~0.001", "time~0.01", "time~0.1"),
-    **large_filters("tenant", "tenant=query"),
+    **large_filters("time", "time~0.001", "time~0.01", "time~0.03", "time~0.1"),
+    **large_filters("tenant", "tenant=query+time~0.1", "tenant=query"),
     "10m-build": f"build {SIFT} hnswc,ivfflat {TEN_MILLION} --rounds 1",
     "10m-search": f"search {SIFT} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
     "10m-filter-memory": f"search {SIFT} hnswc,label=btree hnswc,included,label=INCLUDE "
