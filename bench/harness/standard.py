@@ -10,7 +10,6 @@ SIFT, IMAGENET, DEBIAN = "sift-200k-128", "imagenet-1280", "debian-384"  # not p
 QUERY_KINDS = {"sentences": "sentences", "questions": "questions", "short": "short queries"}
 SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95 0.99 --filter"
-KEY_ROWS = f"{SHORT} --queries 200 --recall 0.99 --filter"
 ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"
 PREVIOUS = "hnswc@e4617524,label=1.3.0"
 FILTER_SIDES = f"qdrant {ALL_INDEXES} hnswc,ivfflat,keyed"
@@ -52,9 +51,6 @@ STANDARD = {
                           "category=1+0.1",
     "filter-three-columns": f"search {MINILM} qdrant {ALL_INDEXES} {FILTERED} "
                             "category=1+dictionary=query+part~0.2 category=query+length<60+0.4",
-    "key-rows-ranges": f"search {MINILM} hnswc hnswc,ivfflat,keyed {KEY_ROWS} 0.02 0.1 0.15 0.2",
-    "key-rows-values": f"search {MINILM} hnswc,keyed hnswc,ivfflat,keyed {KEY_ROWS} dictionary=1 "
-                       "dictionary=0",
     "joins": f"joins {FASHION} hnswc pgvector --seconds 0.02",
     "cloud": f"cloud {MINILM} {ALL_INDEXES} --work search --recall 0.95",
     "cloud-work": f"cloud {MINILM} hnswc hnswc,grown hnswc,ivfflat --memory 8",
