@@ -26,7 +26,6 @@ LABELS = {  # what the documents call the values of key columns; other values ke
     "two words": "Two words",
     "two common words": "Two common words",
     "a phrase": "A phrase",
-    "count of 1 % of the rows": "Count of 1% of the rows",
     "prefix of three letters": "Prefix of three letters",
     "best": "Best case",
     "pinned": "Optimistic reads off",
