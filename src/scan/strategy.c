@@ -59,6 +59,16 @@ cost_of_test(const VectorScan *so)
 }
 
 /*
+ * Returns true if the search of a graph has ended, as at its memory limit. Without a TID set, a
+ * full index scan replaces it.
+ */
+static bool
+graph_has_ended(const VectorScan *so)
+{
+	return so->search->ended && !so->search->finds_all;
+}
+
+/*
  * Returns the cost of searching until `wanted` rows have passed, or at least one more.
  * `selectivity` is the fraction of the rows found that pass the filter.
  */
@@ -73,8 +83,7 @@ cost_to_find(const VectorScan *so, double wanted, double selectivity)
 	/* the keys may have far fewer rows than the table, which other strategies read */
 	if (so->nkeys > 0)
 		failing = Min(failing, Max(so->nrows - (double) so->counters.examined, 0));
-	/* if the search of a graph has ended, as at its memory limit, a full index scan replaces it */
-	search = so->search->ended && !so->search->finds_all
+	search = graph_has_ended(so)
 				 ? so->methods->cost_of_all(so, so->nrows)
 				 : so->search->first_cost(so, wanted, selectivity * scan_inline_selectivity(so));
 	return (SearchCost){wanted, search + wanted * so->search->row_cost,
@@ -224,9 +233,10 @@ gain_of_tid_set(const VectorScan *so, double rows, double passing, bool optimist
 	}
 	/*
 	 * If a condition such as "distance < 0.5" may end the search at any time, there is no forecast.
-	 * But if several steps have not reached it, use the last chance before a full index scan.
+	 * But if the search has ended before it, or several steps have not reached it, use the last
+	 * chance before a full index scan.
 	 */
-	if (so->source != NULL && scan_may_end_soon(so) &&
+	if (so->source != NULL && scan_may_end_soon(so) && !graph_has_ended(so) &&
 		!(so->counters.rounds > 1 && full_scan_is_due(so)))
 		return past - prefilter;
 	if (present == NULL && so->counters.rounds <= 1)

@@ -158,13 +158,17 @@ $node->safe_psql(
 	CREATE INDEX ON large USING hnsw (v vector_l2_ops);
 	CREATE INDEX ON large (n);
 	ANALYZE large});
-my $strategies = $node->safe_psql(
-	'postgres',
-	q{LOAD 'hnswc'; SET work_mem = '64kB'; SET hnsw.ef_search = 60;} . join '',
-	map {
-		"SELECT FROM large WHERE n < 6400 ORDER BY v <-> uniform(-$_) LIMIT 10;
-		SELECT strategy FROM hnswc_last_scan();"
-	} 1 .. 20);
-like($strategies, qr/graph, bitmap/, 'a pre-filter follows a search at its memory limit');
-unlike($strategies, qr/full index scan/, 'a full index scan does not');
+foreach my $filter ('n < 6400', 'n < 12000 AND v <-> uniform(-$1) < 3.5')
+{
+	my $strategies = $node->safe_psql(
+		'postgres',
+		qq{LOAD 'hnswc'; SET work_mem = '64kB'; SET hnsw.ef_search = 60;
+		SET plan_cache_mode = force_custom_plan;
+		PREPARE search (int) AS
+			SELECT FROM large WHERE $filter ORDER BY v <-> uniform(-\$1) LIMIT 10;}
+			. join '',
+		map { "EXECUTE search ($_); SELECT strategy FROM hnswc_last_scan();" } 1 .. 20);
+	like($strategies, qr/graph, bitmap/, "$filter: a pre-filter follows at the memory limit");
+	unlike($strategies, qr/full index scan/, "$filter: a full index scan does not");
+}
 done_testing();
