@@ -39,8 +39,6 @@ results_reset(ScanResults *results)
 	results->last_dist = -INFINITY;
 	results->ntaken = results->nrejected = 0;
 	results->nfailed = results->ndropped = results->ndropped_before_inline = 0;
-	results->ntids = results->next_tid = 0;
-	results->duplicates.list = NODE_NONE;
 	resetStringInfo(&results->returned);
 	results->tid_set = results->done = NULL;
 	results->tid_set_was_tested = false;
@@ -129,6 +127,8 @@ results_forget(ScanResults *results)
 {
 	pairingheap_reset(results->heap);
 	results->held = NIL;
+	results->ntids = results->next_tid = 0;
+	results->duplicates.list = NODE_NONE;
 }
 
 /* Moves the TIDs of results->returned to results->done. */

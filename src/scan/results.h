@@ -190,7 +190,10 @@ results_note_failed(ScanResults *results)
 	results->ndropped++;
 }
 
-/* Discards all pending results, including those that results_hold() has set aside. */
+/*
+ * Discards all pending results, including those that results_hold() has set aside, and the rows of
+ * the last result that results_next_row() has yet to return.
+ */
 extern void results_forget(ScanResults *results);
 
 /*

@@ -136,5 +136,21 @@ SELECT max(cost::float8) < 1000 FROM jsonb_path_query(plan_of($$
 	WHERE d.id = 5 AND (is_public OR d.id IN (SELECT document FROM grants WHERE person = 1))
 	ORDER BY v <-> '[1,1]' LIMIT 10$$), 'strict $.**."Total Cost"') cost;
 
-DROP TABLE documents, chunks, grants, members, shares, labels;
-DROP FUNCTION outcome, plan_of;
+-- The TID set may arrive between two rows with the same vector. The others are returned only once.
+CREATE TABLE copies WITH (autovacuum_enabled = off) AS
+	SELECT id, id % 997 AS team, ARRAY[id / 5, 0]::vector(2) AS v FROM generate_series(1, 20000) id;
+CREATE INDEX ON copies USING hnsw (v vector_l2_ops);
+CREATE INDEX ON copies (team);
+CREATE TABLE teams (team int PRIMARY KEY) WITH (autovacuum_enabled = off);
+INSERT INTO teams SELECT generate_series(0, 996, 20);
+ANALYZE copies, teams;
+CREATE FUNCTION nearest(q vector) RETURNS SETOF int LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN QUERY EXECUTE 'SELECT id FROM copies JOIN teams USING (team) WHERE team < 900
+		ORDER BY v <-> $1 LIMIT 100' USING q;
+END $$;
+SELECT count(*), count(DISTINCT (x, id))
+FROM generate_series(0, 3992, 32) x, nearest(ARRAY[x, 0]::vector) id;
+
+DROP TABLE documents, chunks, grants, members, shares, labels, copies, teams;
+DROP FUNCTION outcome, plan_of, nearest;

@@ -19,6 +19,7 @@ sub sql { return $node->safe_psql('postgres', $_[0]); }
 sub pick { return $_[ rand @_ ]; }
 
 # Only the tables of the schema `indexed` have vector indexes. `pad` moves some vectors to TOAST.
+# In `copies`, each vector has 50 rows, so a search may change its strategy between them.
 sql(qq{CREATE SCHEMA $_; SET search_path = $_, public;
 	CREATE TABLE graph WITH (fillfactor = 70) AS SELECT id, id / 10 AS doc, id % 7 AS kind, 0 AS n,
 		test_vector(id, 6)::vector(6) AS v, '' AS pad FROM generate_series(1, 3000) id;
@@ -28,6 +29,8 @@ sql(qq{CREATE SCHEMA $_; SET search_path = $_, public;
 	CREATE INDEX ON graph (kind);
 	CREATE TABLE lists (LIKE graph INCLUDING STORAGE) WITH (fillfactor = 70);
 	INSERT INTO lists TABLE graph;
+	CREATE TABLE copies (LIKE graph INCLUDING ALL) WITH (fillfactor = 70);
+	INSERT INTO copies SELECT id, doc, kind, n, test_vector(id % 61, 6), pad FROM graph;
 	CREATE TABLE parted (LIKE graph INCLUDING ALL) PARTITION BY RANGE (doc);
 	CREATE TABLE early PARTITION OF parted FOR VALUES FROM (0) TO (100) WITH (fillfactor = 70);
 	CREATE TABLE late PARTITION OF parted FOR VALUES FROM (100) TO (295);
@@ -36,13 +39,14 @@ sql(qq{CREATE SCHEMA $_; SET search_path = $_, public;
 	ALTER TABLE graph ENABLE ROW LEVEL SECURITY;
 	CREATE POLICY visible ON graph USING (id % 11 > 0)}) foreach qw(indexed plain);
 sql(q{CREATE INDEX ON indexed.graph USING hnsw (v vector_l2_ops);
+	CREATE INDEX ON indexed.copies USING hnsw (v vector_l2_ops);
 	CREATE INDEX ON indexed.early USING hnsw (v vector_l2_ops);
 	CREATE INDEX ON indexed.lists USING ivfflat (v vector_l2_ops);
 	CREATE INDEX ON indexed.lists USING ivfflat (kind, v vector_l2_ops);
 	CREATE INDEX ON indexed.late USING ivfflat (doc, v vector_l2_ops);
 	CREATE INDEX ON indexed.late USING ivfflat (v vector_l2_ops)});
 sql("UPDATE $_ SET n = 1 WHERE id % 5 = 0; DELETE FROM $_ WHERE id % 31 = 0")
-	foreach glob '{indexed,plain}.{graph,lists,parted}';
+	foreach glob '{indexed,plain}.{graph,copies,lists,parted}';
 sql(q{CREATE TABLE docs AS SELECT id, floor(ln(1 + id * 7 % 300))::int AS owner, id = 77 AS public
 		FROM generate_series(0, 299) id;
 	CREATE TABLE grants AS SELECT owner AS person, (id + copy) % 300 AS doc
@@ -145,10 +149,12 @@ sub search
 		"$distance, c.id",
 		"1 - $distance DESC",
 		"$distance + CASE c.n WHEN 1 THEN 0.05 ELSE 0 END");
-	my $from = "FROM ${\pick(qw(graph lists parted))} c $filter AND $condition";
+	my $table = pick(qw(graph copies lists parted));
+	my $ties = $table eq 'copies' ? ', 1' : '';
+	my $from = "FROM $table c $filter AND $condition";
 	my $limit = "LIMIT ${\pick(1, 5, 10, 25)} OFFSET ${\pick(0, 0, 7)}";
-	return "SELECT c.doc $from GROUP BY 1 ORDER BY min$distance $limit" if rand() < 0.15;
-	return "SELECT c.id, c.n $from ORDER BY $order $limit";
+	return "SELECT c.doc $from GROUP BY 1 ORDER BY min$distance$ties $limit" if rand() < 0.15;
+	return "SELECT c.id, c.n $from ORDER BY $order$ties $limit";
 }
 
 # Returns the columns `query` and `is_cursor`.
