@@ -92,12 +92,13 @@ foreach my $type (sort keys %samples)
 		$statements .= "COPY accepted FROM '$dir/binary$_' WITH (FORMAT binary);\n";
 	}
 	$node->psql('postgres', $statements, on_error_stop => 0);
-	# the lexemes of a bm25_weights are accepted in any order, but written in alphabetical order
-	my $compared = $type eq 'bm25_weights' ? 'length' : '';
-	check(
-		$type, 'binary input',
-		"$compared(sent) <> $compared(${type}_send(v))
-			OR ${type}_send(v) <> ${type}_send(v::text::$type)");
+	# A bm25_weights sorts its lexemes, and merges equal ones. So it must have the size that was
+	# sent, or a smaller one if the number of lexemes at byte 33 has fallen.
+	my $written = "${type}_send(v)";
+	my $differs = "sent <> $written";
+	$differs = "sign(length(sent) - length($written))
+		<> (substr(sent, 33, 4) > substr($written, 33, 4))::int" if $type eq 'bm25_weights';
+	check($type, 'binary input', "$differs OR $written <> ${type}_send(v::text::$type)");
 	$node->safe_psql('postgres', 'DROP TABLE accepted');
 }
 $node->stop;
